@@ -75,7 +75,7 @@ export class AccessControlStart {
    * @param system names the version that its proposer has assumed for a new group, or else 1
    */
   #startsUnidentified(version: number, system: DecodedPayload | null): boolean | RaftError {
-    if (system === null || (system.version !== version && system.version !== 1)) return false;
+    if (system === null || system.version > version) return false;
     const { version: own, hasPeople } = this.#definition;
     if (version > own) return upgradeRequired(version, own);
     return hasPeople?.(version) === true || releaseRequired(version, undefined);

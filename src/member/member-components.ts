@@ -350,14 +350,16 @@ export function createComponents<State, Command, Result>(
   return { peerServices, driver, optimisticState, ...parts };
 }
 
-function newestWithoutAccessControl({
-  version,
-  hasPeople,
-}: Pick<MachineDefinition<unknown, never, unknown>, 'version' | 'hasPeople'>): number {
+function newestWithoutAccessControl(
+  machine: Pick<MachineDefinition<unknown, never, unknown>, 'version' | 'hasPeople' | 'forProposals'>,
+): number {
+  const { version, hasPeople } = machine;
   if (hasPeople === undefined) return anyVersion;
   let newest = version;
   while (newest > 0 && hasPeople(newest)) newest--;
-  return newest;
+  // No code has the numbers just below the first release, so a group that started with one would halt for good.
+  const nearest = machine.forProposals(newest);
+  return nearest.fingerprint !== undefined && nearest.version !== newest ? 0 : newest;
 }
 
 function startCore(

@@ -10,6 +10,7 @@
  */
 import type { Raft } from '../../core/raft.ts';
 import type { Index, NodeId } from '../../core/types.ts';
+import { founding } from '../../machine/access-control-start.ts';
 import { isReservedVersion } from '../../machine/compatibility.ts';
 import { dueSession, isDuePayload, isSwitch } from '../../machine/due-entries.ts';
 import {
@@ -188,6 +189,7 @@ export class CommandAppender {
    * this method appends an entry that sets it, unless the commands can do so themselves.
    */
   #admitVersions({ session, checkedAt }: CheckedBatch, fresh: readonly Uint8Array[], versionLimit: number): boolean {
+    if (session === founding) return fresh.every((begin) => this.#guard.acceptsBegin(begin, checkedAt, versionLimit));
     // An entry that halts earlier releases has the highest limit, which must not become the group's first version.
     if (this.#guard.newest === null && fresh.some((payload) => haltsReleasedCode(session, payload))) {
       if (this.#setFirstVersion(versionLimit) !== null) return false;

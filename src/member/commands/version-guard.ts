@@ -14,7 +14,9 @@ import {
   decodePayload,
   proofBytes,
   signedMarker,
+  versionOf,
 } from '../../machine/log-command.ts';
+import { firstReleaseVersion } from '../../machine/releases/fingerprint.ts';
 
 type Log = Pick<Raft, 'term' | 'appliedIndex' | 'lastIndex' | 'entryAt'>;
 
@@ -52,6 +54,21 @@ export class VersionGuard {
     const required = Math.max(newest ?? 0, hasNoVersion ? limit : 0);
     if (required <= 1) return true;
     return payloads.map(tryDecode).every((payload) => payload?.kind !== 'command' || payload.version >= required);
+  }
+
+  /**
+   * Returns whether the operation that enables access control may be appended. A log-only member applies it in any
+   * case, so it must not enter the log where the other members would ignore it: under an earlier version than its
+   * proposer has assumed, or after a command that has named a release without `may` (C25).
+   */
+  acceptsBegin(begin: Uint8Array, checkedAt: Index, limit: number): boolean {
+    const running = this.#machine.version ?? limit;
+    const assumed = versionOf(begin);
+    if (Math.max(running, assumed) < firstReleaseVersion) return true;
+    for (let index = this.#raft.lastIndex; index > checkedAt; index--) {
+      if ((this.#raft.entryAt(index)?.kind ?? 'command') === 'command') return false;
+    }
+    return assumed <= running;
   }
 
   /** Records payloads that were appended under the version limit `limit`, the last of them at `index`. */
