@@ -54,6 +54,8 @@ export interface CommandPolicy {
   authorIn(session: string): Author | undefined;
   /** Returns whether `authorize` would accept an upgrade. A member with older code halts only at such an upgrade. */
   mayUpgrade(author: Author | undefined): boolean;
+  /** Returns whether `authorize` would accept an application command. Only such a command can name a release. */
+  mayWrite(author: Author | undefined): boolean;
   /**
    * Checks the permission for an application command (`write`) or an upgrade (`manage`).
    * @throws RaftError NOT_ALLOWED
@@ -82,6 +84,7 @@ export const openCommandPolicy: CommandPolicy = {
   classify: ({ isSigned }, isSystem) => (isSigned || isSystem ? 'invalid' : 'valid'),
   authorIn: () => undefined,
   mayUpgrade: () => true,
+  mayWrite: () => true,
   authorize: () => undefined,
   enableWith: () => false,
   applySystem: () => ({ result: undefined, value: new Uint8Array(0) }),

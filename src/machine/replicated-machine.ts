@@ -391,7 +391,8 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     if (version > own) return upgradeRequired(version, own);
     if (!this.#mayStartRelease(version, payload)) return null;
     const running = this.#version ?? versionLimit;
-    return this.#findMissingRelease(running, claimOf(session, payload, running, version, dueFrom));
+    const claim = this.policy.mayWrite(author) ? claimOf(session, payload, running, version, dueFrom) : null;
+    return this.#findMissingRelease(running, claim);
   }
 
   /** Returns false for the entries that need no check of their release: nearly all of them. */

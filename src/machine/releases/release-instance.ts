@@ -120,7 +120,10 @@ export class ReleaseInstance implements AnyInstance {
     const { line, version, isIdentified } = this.#running;
     if (isIdentified) return;
     const release = this.#claimed(claim, version);
-    if (release.hasMay !== hasAuthor) throw new Error(`${release.name} and this group differ in access control`);
+    // A server's restore can carry access control back to a release without `may`. An owner's upgrade ends that.
+    const isLeaving = hasAuthor && claim.isUpgrade;
+    if (release.hasMay !== hasAuthor && !isLeaving)
+      throw new Error(`${release.name} and this group differ in access control`);
     const inner = release.rules.create(version);
     this.#switchTo({ line: line.through(release), version, release, isIdentified: true, inner });
   }
@@ -165,9 +168,11 @@ export class ReleaseInstance implements AnyInstance {
     }
     const release = findRelease();
     if (release === undefined) throw new Error(`this code has no release of version ${version}`);
-    // The adopted machine shows its state in the shape of its newest version, from which the first release starts.
-    if (inner.stateError) throw inner.stateError.cause;
-    const next = release.rules.instanceWith(release.migrate(inner.state, base));
+    // The first release starts from the newest version of the adopted machine. `inner.state` is only a view of that,
+    // which skips `migrate` while the state is identical to that version's `initial`.
+    const source = inner.fork?.() ?? inner;
+    source.upgrade(base.version);
+    const next = release.rules.instanceWith(release.migrate(source.state, base));
     this.#switchTo({ line: line.through(release), version, release, isIdentified: true, inner: next });
   }
 

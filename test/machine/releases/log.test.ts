@@ -1,8 +1,11 @@
 /** What a log and a snapshot mean to code with and without each release. */
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
-import type { Entry } from '../../../src/core/types.ts';
+import type { Entry, NodeId } from '../../../src/core/types.ts';
 import { RaftError } from '../../../src/errors.ts';
+import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
+import { encodeOperation } from '../../../src/features/access-control/table/operations.ts';
+import type { HostId } from '../../../src/ids.ts';
 import { founding } from '../../../src/machine/access-control-start.ts';
 import { convertPayload } from '../../../src/machine/command-conversion.ts';
 import { duePayload, dueSession, switchPayload, switchSession } from '../../../src/machine/due-entries.ts';
@@ -182,6 +185,14 @@ describe('an adopted machine', () => {
     expect(restore(code, replay(first, write(first, 'x'))).state).toEqual(expected);
   });
 
+  test('runs its own migration before that of a release, also on a state that equals a later `initial`', () => {
+    const counter = { name: 'counter', initial: 0, apply: (count: number) => ({ state: count, result: null }) };
+    const v1 = defineMachine(counter);
+    const v2 = defineMachine({ ...counter, version: 2, previous: v1, migrate: (count) => count + 100 });
+    const released = defineMachine({ ...counter, version: 1001, fingerprint: fingerprintOf('a'), previous: v2 });
+    expect(replay(released, write(v1, 'x'), upgrade(released)).machine.state).toBe(100);
+  });
+
   test('C21 halts where the deployed code had a later version than the adopted one', () => {
     const early = release('a', 1001, [first]);
     expect(replay(early, write(first, 'x'), upgrade(second)).error?.message).toContain('--adopt');
@@ -257,6 +268,45 @@ describe('branches that differ in `may`', () => {
   test('C22 the one with it halts at an unsigned command of the other, and applies none of its own', () => {
     expect(replay(guarded, write(b, 'x')).error).toMatchObject(lacks('b'));
     expect(replay(guarded, write(guarded, 'x')).outcomes).toEqual(['rejected']);
+  });
+});
+
+describe('a group with access control that has named no release', () => {
+  const guarded = release('a', 1002, [root], { may: 'editor' });
+  const later = release('c', 1003, [guarded], { may: 'editor' });
+  const users = ['owner', 'reader'].map((role) => ({ device: role as HostId, role }));
+  const body = encodeOperation({ kind: 'begin', users, invites: [] });
+
+  function begin(code: AnyMachine, versionLimit: number, assumed: number) {
+    const machine = new ReplicatedMachine(code, undefined, new AccessTable());
+    const payload = encodePayload({ kind: 'access-control', version: assumed, body });
+    machine.apply(callEntry(payload, { index: 1, session: founding, versionLimit }));
+    return machine;
+  }
+
+  function signed(device: string, by: AnyMachine, payload: Uint8Array): Entry {
+    const session = markSession(sessionId(`${device}.s`, 1), by.fingerprint);
+    return callEntry(payload, { index: 2, sequence: 1, session, proposer: `${device}.m` as NodeId });
+  }
+
+  test('C25 has started it like a log-only member, also if the proposer has assumed an earlier version', () => {
+    expect([later, statelessMachine].map((code) => begin(code, 1003, 1002).policy.isEnabled)).toEqual([true, true]);
+  });
+
+  test("C21 halts at an unknown release in a writer's command, but not in a reader's", () => {
+    const outcomeOf = (device: string) =>
+      begin(guarded, 1002, 1002).apply(signed(device, b, encodeCommand(b, 'x')), 'device');
+    expect(outcomeOf('owner')).toMatchObject({ error: lacks('b') });
+    expect(outcomeOf('reader')).toMatchObject({ verdict: { kind: 'rejected' } });
+  });
+
+  test('can upgrade after a restore has carried its users back to a release without `may`', () => {
+    const machine = new ReplicatedMachine(guarded, undefined, new AccessTable());
+    const table = begin(guarded, 1002, 1002).policy.snapshot() ?? expect.fail();
+    const carried = encodePayload({ kind: 'access-control', version: 1, body: table });
+    machine.apply(callEntry(carried, { index: 1, versionLimit: 1001 }), 'recovery');
+    machine.apply(signed('owner', guarded, encodeUpgrade(guarded)), 'device');
+    expect(machine.version).toBe(1002);
   });
 });
 
@@ -341,7 +391,7 @@ describe('`defineMachine`', () => {
     const counting = release('a', 1002, [root], {
       due: (items) => (items.length === 2 ? { at: 0, command: 'due' } : null),
     });
-    expect(() => checkMachine(counting, ['x', 'y'])).not.toThrow();
+    expect(checkMachine(counting, ['x', 'y'])).toEqual({ rejected: 0, divergences: [] });
     expect(counting.apply([], 'x', {} as never).result).toBe('a:x');
   });
 

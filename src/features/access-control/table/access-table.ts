@@ -101,6 +101,10 @@ export class AccessTable extends AccessRecords implements CommandPolicy {
     return author === undefined || this.rules.hasRight({ role: author.role, right: 'manage' });
   }
 
+  mayWrite(author: Author | undefined): boolean {
+    return author === undefined || this.rules.hasRight({ role: author.role, right: 'write' });
+  }
+
   snapshot(): Uint8Array | null {
     return this.isEnabled ? this.encode() : null;
   }
