@@ -90,3 +90,26 @@ export function claimOf(
   const isUpgrade = after > running;
   return fingerprint === null && !isUpgrade ? null : { version: after, fingerprint, isUpgrade };
 }
+
+/** Returns the release of a command, for a reader without the machine. A byte machine's command may look tagged. */
+export function writtenFor(session: SessionId, payload: DecodedPayload): Fingerprint | null {
+  return payload.kind === 'command' && markedRelease(session) !== null ? taggedRelease(payload.body) : null;
+}
+
+/**
+ * Returns the release that a group runs after a proposal, as far as a reader without the machine can tell. An upgrade
+ * names its sender's release, which is usually the new one. The next command corrects that.
+ * @param before the machine version before the proposal
+ * @param after the machine version after it
+ */
+export function releaseAfter(
+  known: Fingerprint | null,
+  session: SessionId,
+  payload: DecodedPayload,
+  before: number | null,
+  after: number | null,
+): Fingerprint | null {
+  if (payload.version !== after) return known;
+  if (payload.kind !== 'upgrade') return writtenFor(session, payload) ?? known;
+  return before === after && known !== null ? known : markedRelease(session);
+}

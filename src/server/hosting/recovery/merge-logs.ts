@@ -7,6 +7,7 @@ import { deviceOf } from '../../../features/access-control/table/operations.ts';
 import { isReservedVersion } from '../../../machine/compatibility.ts';
 import { switchedVersion } from '../../../machine/due-entries.ts';
 import { encodeLogCommand, maxElapsedMs, type SessionId } from '../../../machine/log-command.ts';
+import { type Fingerprint, releaseAfter, writtenFor } from '../../../machine/releases/fingerprint.ts';
 import { placeholder } from '../../../member/commands/command-versions.ts';
 import { CarriedRights } from './carried-rights.ts';
 import type { Replayed, ReplayedProposal } from './store-replay.ts';
@@ -27,6 +28,12 @@ const isRepeated = ({ payload, outcome }: ReplayedProposal): boolean =>
 
 const isSwitch = ({ head, payload }: ReplayedProposal): boolean => switchedVersion(head.session, payload) !== null;
 
+/** Returns whether a command was written for another release. Two histories can upgrade to one number (C26). */
+function isOfOtherRelease({ head, payload }: ReplayedProposal, running: Fingerprint | null): boolean {
+  const written = writtenFor(head.session, payload);
+  return running !== null && written !== null && written !== running;
+}
+
 /** Chooses the base that loses the fewest commands: one that needs no other branch, or else the first. */
 export function planMerge(branches: readonly [Replayed, ...Replayed[]]): Merge {
   const isBetter = (one: Merge, best: Merge): boolean =>
@@ -40,6 +47,7 @@ function mergeInto(base: Replayed, branches: readonly Replayed[]): Merge {
   const users = new Map<string, string | undefined>();
   const appended: ReplayedProposal[] = [];
   let { version } = base.checkpoint;
+  let { release } = base;
   let lost = 0;
   for (const branch of branches.filter((other) => other !== base)) {
     for (const proposal of branch.proposals) {
@@ -50,11 +58,13 @@ function mergeInto(base: Replayed, branches: readonly Replayed[]): Merge {
       // The appended commands share one table, in which a device has one user.
       if ((users.get(deviceOf(session)) ?? author?.id) !== author?.id) continue;
       const running = version ?? head.versionLimit;
-      // A reducer receives only commands of its own version.
-      if (isRepeated(proposal) && payload.kind === 'command' && payload.version !== running) continue;
+      // A reducer receives only commands of its own version and release.
+      const isForeign = payload.version !== running || isOfOtherRelease(proposal, release);
+      if (isRepeated(proposal) && payload.kind === 'command' && isForeign) continue;
       const isSetting = isReservedVersion(payload.version) || isSwitch(proposal);
       const isUpgrade = isRepeated(proposal) && payload.kind === 'upgrade' && !isSetting;
       version = isUpgrade ? Math.max(running, payload.version) : running;
+      if (isRepeated(proposal)) release = releaseAfter(release, session, payload, running, version);
       users.set(deviceOf(session), author?.id);
       reached.set(session, sequence);
       appended.push(proposal);

@@ -12,6 +12,7 @@ import type { Author } from '../../../machine/author.ts';
 import { proposalIn } from '../../../machine/command-ids.ts';
 import { dueSession } from '../../../machine/due-entries.ts';
 import { type DecodedPayload, decodePayload, type LogCommand } from '../../../machine/log-command.ts';
+import { type Fingerprint, releaseAfter, taggedRelease } from '../../../machine/releases/fingerprint.ts';
 import { SectionReader, sharedSections } from '../../../machine/snapshot-stream.ts';
 import { statelessMachine } from '../../../machine/stateless-machine.ts';
 import { type ProofContext, authenticateEntry } from '../../../features/access-control/member/entry-proofs.ts';
@@ -56,6 +57,8 @@ export interface Replayed {
     'lastOf' | 'isForgotten' | 'sessionProgress' | 'time' | 'dueSince'
   >;
   readonly proposals: readonly ReplayedProposal[];
+  /** The release that the group runs at the end of the log; null if that is unknown, or its machine has none. */
+  readonly release: Fingerprint | null;
 }
 
 /** The number of signatures that are verified concurrently. */
@@ -122,12 +125,15 @@ export async function replay(identity: HostIdentity, group: GroupId, backup: Bac
   const { snapshot = null } = state;
   const table = new AccessTable();
   const machine = new ReplicatedMachine(statelessMachine, undefined, table);
+  let release: Fingerprint | null = null;
   if (snapshot !== null) {
     const reader = new SectionReader();
     for (let at = 0; at < snapshot.bytes && reader.sections.length < sharedSections; at += recordBytes) {
       reader.add(await read(at, recordBytes));
     }
     machine.restore(reader.sections.slice(0, sharedSections));
+    const tag = reader.sections[sharedSections];
+    release = tag === undefined ? null : taggedRelease(tag);
   }
   const restored = snapshot?.index ?? 0;
   const proposals: ReplayedProposal[] = [];
@@ -135,6 +141,7 @@ export async function replay(identity: HostIdentity, group: GroupId, backup: Bac
   const apply = (entry: Entry, proof: Proof | undefined): void => {
     const proposal = decodeProposal(entry);
     const author = proposal === null ? undefined : table.authorIn(proposal.head.session);
+    const running = machine.version;
     const effect = entry.index > restored ? machine.apply(entry, proof) : null;
     if (proposal === null) {
       const head = proposalIn(entry);
@@ -146,6 +153,7 @@ export async function replay(identity: HostIdentity, group: GroupId, backup: Bac
     if (outcome === 'applied' || outcome === 'rejected')
       proposals.push({ ...proposal, author, proposer, outcome, time: machine.time, dueBefore: due.splice(0) });
     const { session, sequence } = proposal.head;
+    if (outcome === 'applied') release = releaseAfter(release, session, proposal.payload, running, machine.version);
     const isInSnapshot = entry.index <= restored && sequence <= machine.lastOf(session);
     if (isInSnapshot && (proof !== 'none' || !table.isEnabled))
       proposals.push({ ...proposal, author, proposer, outcome: 'unknown', dueBefore: due.splice(0) });
@@ -163,6 +171,7 @@ export async function replay(identity: HostIdentity, group: GroupId, backup: Bac
     table,
     machine,
     proposals,
+    release,
   };
 }
 

@@ -9,7 +9,16 @@ import type { Backup } from '../../../../src/features/recovery/new-generation.ts
 import { makeIdentity } from '../../../../src/identity/host-keys.ts';
 import type { GroupId } from '../../../../src/ids.ts';
 import { missingIds } from '../../../../src/machine/command-ids.ts';
-import { encodeLogCommand, encodePayload, type SessionId } from '../../../../src/machine/log-command.ts';
+import {
+  encodeCommand,
+  encodeLogCommand,
+  encodePayload,
+  encodeUpgrade,
+  type SessionId,
+  sessionId,
+} from '../../../../src/machine/log-command.ts';
+import { markSession } from '../../../../src/machine/releases/fingerprint.ts';
+import { splitIntoChunks } from '../../../../src/machine/snapshot-stream.ts';
 import { findBranches, isDecodable } from '../../../../src/server/hosting/recovery/branches.ts';
 import { encodeMerge, planMerge } from '../../../../src/server/hosting/recovery/merge-logs.ts';
 import { findReruns } from '../../../../src/server/hosting/recovery/rerun-commands.ts';
@@ -21,6 +30,7 @@ import { payloadKindOf, replay } from '../../../../src/server/hosting/recovery/s
 import { duePayload, dueSession, switchPayload, switchSession } from '../../../../src/machine/due-entries.ts';
 import { ReplicatedMachine } from '../../../../src/machine/replicated-machine.ts';
 import { callEntry, commandEntry } from '../../../machine/log.ts';
+import { fork, type ListMachine } from '../../../machine/releases/lists.ts';
 import { timers } from '../../../machine/timers.ts';
 
 const identity = await makeIdentity();
@@ -81,6 +91,50 @@ test.each([
   const { all } = await findBranches(own, [{ ...writer, log: logOf(page) }]);
   const reruns = findReruns(planMerge(all), all, isRolledBack);
   expect(reruns.map(({ id }) => id).join(' ')).toBe(ids);
+});
+
+/** Returns a log in which a page of `branch` has upgraded the group, and has written `items`. */
+function upgradedTo(branch: ListMachine, term: number, items: readonly string[]): Backup {
+  const session = markSession(sessionId(`term${term}`, 0), branch.fingerprint);
+  const payloads = [encodeUpgrade(branch), ...items.map((item) => encodeCommand(branch, item))];
+  const later = payloads.map((payload, i) => ({
+    ...callEntry(payload, { index: i + 2, sequence: i + 1, session }),
+    term,
+  }));
+  const entries = [commandEntry(releases.root, 'x', { index: 1 }), ...later];
+  return { generation: [], read: noSnapshot, state: { ...emptyState([]), entries } };
+}
+
+/** Replaces all entries of a log with a snapshot that `code` has taken. */
+function compacted({ state, generation }: Backup, code: ListMachine): Backup {
+  const machine = new ReplicatedMachine(code);
+  for (const entry of state.entries) machine.apply(entry);
+  const bytes = Buffer.concat([...splitIntoChunks(machine.snapshot(), 1024)]);
+  const { index, term } = state.entries.at(-1) ?? expect.fail();
+  const start = { ...state.start, index, term };
+  const snapshot = { ...start, id: 'one', bytes: bytes.length, checksum: crc32c(bytes) };
+  const read: Backup['read'] = (offset, length) => Promise.resolve(bytes.subarray(offset, offset + length));
+  return { generation, read, state: { ...state, start, snapshot, entries: [] } };
+}
+
+const releases = fork();
+const { a, b } = releases;
+
+test.each([
+  ['appends the commands of the same release', upgradedTo(b, 2, ['y']), 0, ['b:y', 'b:z']],
+  ['prefers the history whose release has commands', upgradedTo(a, 2, []), 0, ['b:z']],
+  ['counts the commands of another release as lost', upgradedTo(a, 2, ['y']), 1, ['a:y']],
+  ['reads the release from a snapshot', compacted(upgradedTo(a, 2, ['y']), a), 1, ['a:y']],
+])('C26 a merge of two upgrades to one number %s', async (_, server, lost, items) => {
+  const branch = (log: Backup) => replay(identity, 'group' as GroupId, log, 0);
+  const merge = planMerge([await branch(server), await branch(upgradedTo(b, 3, ['z']))]);
+  expect(merge.lost).toBe(lost);
+  const kept = merge.base.log.state.snapshot ? upgradedTo(a, 2, ['y']) : merge.base.log;
+  const machine = new ReplicatedMachine(releases.merged);
+  for (const entry of kept.state.entries) machine.apply(entry);
+  for (const [i, data] of encodeMerge(merge, member, 0).entries())
+    if (data !== null) machine.apply({ index: 10 + i, term: 4, kind: 'command', data });
+  expect(machine.state.filter((item) => /:[yz]/.test(item))).toEqual(items);
 });
 
 test('I4 lists compacted and uncommitted commands by id, and no upgrades', () => {
