@@ -74,7 +74,8 @@ export class ReplayCheck {
     // Until the first command, nothing depends on `initial`.
     const hasHistory = !this.#isFromInitial || persistent.entries.some(({ kind }) => kind === 'command');
     this.#expected = hasHistory ? slot.digest : null;
-    if (hasHistory || !isReducer(definition)) return;
+    // The group may start with the `initial` of another release that has this number (C22).
+    if (hasHistory || !isReducer(definition) || definition.fingerprint !== undefined) return;
     // This digest is durable with the first command, so it also covers a reload right after that command.
     const digest = new StateHasher(definition.initial).advance(Infinity);
     if (digest !== null) slot.digest = { index: 0, time: 0, form: definition.version, substitute: 0, digest };

@@ -1,5 +1,6 @@
 /** Whole groups whose pages are deployed with edits, forks and rollbacks, in virtual time. */
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { z } from 'zod';
 import { earlierCommands } from '../../../toolkit/devtools/earlier-commands.ts';
 import { openCluster, type VirtualCluster, type VirtualMember } from '../../../toolkit/testing/index.ts';
 import { fork, type ListMachine, plain, release } from './lists.ts';
@@ -91,6 +92,89 @@ test('C21 a second tab with an edit halts, also after it has taken over, and lea
   await expectHalt(second);
   await deploy(cluster, second, b);
   expect(second.group.state).toEqual(['b', 'b:x']);
+});
+
+describe('C27 a tab that has the release writes beside a halted tab of its browser', () => {
+  const { root, a, b } = fork();
+  const a2 = release('a2', 1003, [a]);
+
+  test.each([
+    ['a primary of the same number', a, true],
+    ['a primary of a higher number', a2, true],
+    ['a newcomer of a higher number', a2, false],
+  ])('%s', async (_, wrong, isPrimary) => {
+    const { cluster, first, second } = await open({ machine: b, members: 2, tabs: 2 });
+    await first.propose('x');
+    if (isPrimary) await first.close();
+    await deploy(cluster, second, wrong);
+    await first.reopen();
+    await cluster.advance(10_000);
+    await expectHalt(second);
+    expect(await first.propose('y')).toBe('b:y');
+  });
+
+  test('two halted tabs stop passing the lock, and the browser keeps its vote', async () => {
+    const { cluster, first, second } = await open({ machine: b, members: 4, tabs: 2 });
+    const [, , third = expect.fail(), fourth = expect.fail()] = cluster.members;
+    await first.propose('x');
+    await Promise.all([third.close(), fourth.close()]);
+    await deploy(cluster, third, a);
+    await deploy(cluster, fourth, root);
+    const replicas = (): unknown[] => [third, fourth].map(({ group }) => group.control.replica().member.id);
+    const settled = replicas();
+    await cluster.advance(60_000);
+    expect(replicas()).toEqual(settled);
+    expect(second.group.status().member.members).toMatchObject([{ connected: true }, { connected: true }]);
+  });
+});
+
+test('C21 a halted voter of the same number gives no snapshot or digest, and does not stop the group', async () => {
+  const { a, b } = fork();
+  const snapshots = { threshold: 4, trailingEntries: 0 };
+  const { cluster, first, second } = await open({ machine: b, members: 3, snapshots });
+  await first.propose('x');
+  await deploy(cluster, second, a);
+  const { snapshots: taken } = second.group.control.replica().member.components;
+  await first.reload();
+  for (let i = 0; i < 12; i++) await first.propose(`${i}`);
+  const newcomer = await cluster.join({ machine: b });
+  await cluster.advance(30_000);
+  expect([newcomer.group.state, newcomer.group.status().member.halted]).toEqual([first.group.state, null]);
+  expect(taken.attempt).toBeNull();
+});
+
+test('C19 a merge reports no replay difference where another branch has started the group', async () => {
+  const { a, b, merged } = fork();
+  const { cluster, first } = await open({ machine: a, members: 1 });
+  await deploy(cluster, await cluster.join({ machine: b }), b);
+  await expectHalt(first);
+  await deploy(cluster, first, merged);
+  expect(first.group.status().member.replayDifference).toBeUndefined();
+});
+
+test('P41 an erasure completes beside a halted page, which continues after the merge', async () => {
+  const { a, b, merged } = fork({ may: 'editor' });
+  const { cluster, first } = await open({ machine: b, members: 1, server: true });
+  await first.propose('x');
+  await deploy(cluster, first, a);
+  await cluster.server.run(async (flotilla) => {
+    await using group = await flotilla.open({ name: 'test', machine: b });
+    await group.users.erase('eve');
+    await group.propose('y');
+  });
+  await deploy(cluster, first, merged);
+  expect(first.group.state).toEqual(['b', 'b:x', 'b:y', 'b>f']);
+});
+
+test('C22 `commands` decodes the commands of each release with its own schema', async () => {
+  const root = release('1', 1001);
+  const a = release('a', 1002, [root], { command: z.string().max(1) });
+  const b = release('b', 1002, [root]);
+  const { cluster, first } = await open({ machine: b, members: 1 });
+  await first.propose('long');
+  await deploy(cluster, first, release('f', 1003, [a, b]));
+  const oldest = await cluster.wait(first.group.commands({ from: 1 }).next());
+  expect(oldest.value).toMatchObject({ kind: 'applied', command: 'long', result: 'b:long', version: 1002 });
 });
 
 test('C21 a forced recovery by other code keeps the log, which the right code then opens', async () => {
