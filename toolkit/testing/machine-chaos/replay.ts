@@ -17,6 +17,7 @@ import {
 import { canonical, canonicalInput } from '../../../src/machine/plain-data.ts';
 import { differenceOf } from '../../../src/machine/plain-difference.ts';
 import type { ReducerMachine } from '../../../src/machine/reducer.ts';
+import type { ReleaseMachine } from '../../../src/machine/releases/release-machine.ts';
 import { withShiftedDate } from '../../../src/nondeterminism.ts';
 import type { LoggedCommand, MachineHistory } from './machine-history.ts';
 
@@ -56,7 +57,9 @@ const comparedCharacters = 200;
 
 /** @throws RaftError INVALID_ARGUMENT for any other kind of machine */
 export function asReducer(machine: Pick<MachineDefinition<unknown, never, unknown>, 'name'>): Reducer {
-  if ('dueIn' in machine) return machine as Reducer;
+  // The model of a machine with releases is the reducer of its newest one.
+  const rules = 'head' in machine ? (machine as ReleaseMachine).head.rules : machine;
+  if ('dueIn' in rules) return rules as Reducer;
   const kinds = 'not a byte machine, a persistent machine or one in development mode';
   throw invalid(`"${machine.name}" cannot be the model of a chaos test: pass the result of defineMachine, ${kinds}`);
 }
