@@ -1,4 +1,4 @@
-/** Opens hosts of 0.5.0 to 0.7.0 and of today's code on `Tabs`, for mixed groups in virtual time. */
+/** Opens hosts of 0.4.0 to 0.7.0 and of today's code on `Tabs`, for mixed groups in virtual time. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { features } from '../../src/features/index.ts';
@@ -9,7 +9,7 @@ import { wireMinor } from '../../src/transport/wire-minors.ts';
 import { hostId, keys, type Tabs } from '../host/tabs.ts';
 import { unpackModules } from './released-package.ts';
 
-type VirtualRelease = 'b5a8a54a' | '29316d1d' | 'fece9267';
+type VirtualRelease = 'e52f9690' | 'b5a8a54a' | '29316d1d' | 'fece9267';
 
 interface Build {
   readonly Host: typeof Host;
@@ -29,6 +29,7 @@ async function load(release: VirtualRelease, minor: number, chunks: readonly str
 
 export const builds: Readonly<Record<'today' | VirtualRelease, Build>> = {
   today: { Host, features, defineMachine, wireMinor },
+  e52f9690: await load('e52f9690', 7, ['base-BKh8SUDf', 'features-CX9LyRH0']),
   b5a8a54a: await load('b5a8a54a', 8, ['base-CQ93lDr-', 'features-BikScvlZ']),
   '29316d1d': await load('29316d1d', 9, ['base-CBV3yJem', 'features-CVtkNvN8']),
   fece9267: await load('fece9267', 10, ['base-D3KJfz3N', 'features-CkY86QIc']),
