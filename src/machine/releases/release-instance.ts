@@ -7,7 +7,7 @@
  * is always identified.
  */
 import type { RaftError } from '../../errors.ts';
-import { releaseRequired } from '../group-version.ts';
+import { releaseRequired, VersionNotInForce } from '../group-version.ts';
 import type { ApplyContext, CommandResult, MachineDefinition, MachineInstance } from '../machine.ts';
 import { type MigratedView, viewOf } from '../migrated-view.ts';
 import type { DigestWork } from '../state-digest.ts';
@@ -135,6 +135,9 @@ export class ReleaseInstance implements AnyInstance {
       this.identify(claim, this.#claimed(claim, context.version).hasMay);
     }
     const { release, inner } = this.#running;
+    // A restore from before access control cannot name the release that had `may`, so its upgrade is rejected.
+    if (context.author !== undefined && !release.hasMay && context.isDue !== true)
+      throw new VersionNotInForce(`the group has access control, and ${release.name} has no \`may\`: upgrade it`);
     if (release.tag === null) return inner.apply(body, context);
     if (!hasTag(body, release.tag)) throw new Error(`the command was not written for ${release.name}`);
     return inner.apply(withoutTag(body), context);

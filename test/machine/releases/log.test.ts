@@ -23,6 +23,7 @@ import { markSession } from '../../../src/machine/releases/fingerprint.ts';
 import { ReplicatedMachine } from '../../../src/machine/replicated-machine.ts';
 import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
 import { checkMachine } from '../../../src/machines/check-machine.ts';
+import { CarriedRights } from '../../../src/server/hosting/recovery/carried-rights.ts';
 import { callEntry, type EntryOptions } from '../log.ts';
 import { fingerprintOf, fork, type ListMachine, plain, release } from './lists.ts';
 
@@ -271,7 +272,7 @@ describe('branches that differ in `may`', () => {
   });
 });
 
-describe('a group with access control that has named no release', () => {
+describe('a group with access control', () => {
   const guarded = release('a', 1002, [root], { may: 'editor' });
   const later = release('c', 1003, [guarded], { may: 'editor' });
   const users = ['owner', 'reader'].map((role) => ({ device: role as HostId, role }));
@@ -284,20 +285,41 @@ describe('a group with access control that has named no release', () => {
     return machine;
   }
 
-  function signed(device: string, by: AnyMachine, payload: Uint8Array): Entry {
-    const session = markSession(sessionId(`${device}.s`, 1), by.fingerprint);
-    return callEntry(payload, { index: 2, sequence: 1, session, proposer: `${device}.m` as NodeId });
+  function signed(device: string, by: AnyMachine, payload: Uint8Array, index = 2): Entry {
+    const session = markSession(sessionId(`${device}.s${index}`, index - 1), by.fingerprint);
+    return callEntry(payload, { index, sequence: 1, session, proposer: `${device}.m` as NodeId });
   }
 
   test('C25 has started it like a log-only member, also if the proposer has assumed an earlier version', () => {
     expect([later, statelessMachine].map((code) => begin(code, 1003, 1002).policy.isEnabled)).toEqual([true, true]);
   });
 
-  test("C21 halts at an unknown release in a writer's command, but not in a reader's", () => {
+  test("C21 halts if a writer's first command names an unknown release, but not if a reader's does", () => {
     const outcomeOf = (device: string) =>
       begin(guarded, 1002, 1002).apply(signed(device, b, encodeCommand(b, 'x')), 'device');
     expect(outcomeOf('owner')).toMatchObject({ error: lacks('b') });
     expect(outcomeOf('reader')).toMatchObject({ verdict: { kind: 'rejected' } });
+  });
+
+  test.each([root, plain('0')])('P18 applies no command without `may` after a restore from before it: %#', (old) => {
+    const code = release('a', 1002, [old], { may: 'editor' });
+    const machine = new ReplicatedMachine(code, undefined, new AccessTable());
+    machine.apply(write(old, 'x')(1));
+    const rights = new CarriedRights(begin(code, 1002, 1002).policy.snapshot() ?? expect.fail());
+    const entries = rights.toEntries({
+      last: 1,
+      member: 'server.m' as NodeId,
+      wallTime: 0,
+      version: 1002,
+      isUpgrade: true,
+    });
+    for (const [i, data] of entries.entries())
+      machine.apply({ index: i + 2, term: 2, kind: 'command', data: data ?? expect.fail() }, 'recovery');
+    const refused = machine.apply(signed('owner', code, encodeCommand(old, 'y'), 4), 'device');
+    expect(refused).toMatchObject({ verdict: { reason: expect.stringContaining('NotInForce') as string } });
+    machine.apply(signed('owner', code, encodeUpgrade(code), 5), 'device');
+    machine.apply(signed('owner', code, encodeCommand(code, 'z'), 6), 'device');
+    expect(machine.state.filter((item) => item.includes(':')).map((item) => item.at(-1))).toEqual(['x', 'z']);
   });
 
   test('can upgrade after a restore has carried its users back to a release without `may`', () => {
