@@ -8,6 +8,7 @@ import {
   firstMixedSeed,
   firstNodeHibernationSeed,
   firstPeopleSeed,
+  firstReleaseSeed,
 } from '../../test/server-simulation/plan.ts';
 import { maxSeed } from '../shared/command-line.ts';
 
@@ -20,7 +21,8 @@ export type PlanName =
   | 'node-hibernation'
   | 'mixed'
   | 'people'
-  | 'adoption';
+  | 'adoption'
+  | 'releases';
 
 /** Each range includes `first` and excludes `end`. */
 const ranges: Readonly<Record<PlanName, { readonly first: number; readonly end: number }>> = {
@@ -32,7 +34,8 @@ const ranges: Readonly<Record<PlanName, { readonly first: number; readonly end: 
   'node-hibernation': { first: firstNodeHibernationSeed, end: firstMixedSeed },
   mixed: { first: firstMixedSeed, end: firstPeopleSeed },
   people: { first: firstPeopleSeed, end: firstAdoptionSeed },
-  adoption: { first: firstAdoptionSeed, end: maxSeed + 1 },
+  adoption: { first: firstAdoptionSeed, end: firstReleaseSeed },
+  releases: { first: firstReleaseSeed, end: maxSeed + 1 },
 };
 
 export const planNames = Object.keys(ranges) as readonly PlanName[];

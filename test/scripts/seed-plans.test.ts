@@ -12,6 +12,7 @@ test('each plan starts at the first seed of its range', () => {
     mixed: 4_280_000_000,
     people: 4_290_000_000,
     adoption: 4_294_000_000,
+    releases: 4_294_400_000,
   });
 });
 

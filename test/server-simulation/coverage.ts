@@ -10,7 +10,9 @@ import {
   firstMixedSeed,
   firstNodeHibernationSeed,
   firstPeopleSeed,
+  firstReleaseSeed,
 } from './plan.ts';
+import { releaseSteps } from './releases/steps.ts';
 import type { RunResult } from './report.ts';
 import { accountSteps } from './steps/account-steps.ts';
 import { clusterSteps } from './steps/cluster-steps.ts';
@@ -152,6 +154,16 @@ const inEveryAdoptionBatch = [
   'second group detached',
 ];
 
+const inEveryReleaseBatch = [
+  ...releaseSteps.map(({ name }) => name),
+  'halt for a missing release',
+  'halt for a newer version',
+  'write beside a halted tab',
+  'due command',
+  'outbox restored',
+  'second tab',
+];
+
 /** Outcomes of about one run in 100 to 200, which a smaller batch often lacks by chance. */
 const rareOutcomes = ['group recovered'];
 
@@ -198,7 +210,8 @@ export function coverageGaps(results: readonly RunResult[]): readonly string[] {
     ...(count(firstNodeHibernationSeed, firstMixedSeed) >= 14 ? inEveryNodeHibernationBatch : []),
     ...(count(firstMixedSeed, firstPeopleSeed) >= seedsForBackendCoverage ? inEveryMixedBatch : []),
     ...(count(firstPeopleSeed, firstAdoptionSeed) >= seedsForCoverage ? inEveryPeopleBatch : []),
-    ...(count(firstAdoptionSeed, Infinity) >= seedsForBackendCoverage ? inEveryAdoptionBatch : []),
+    ...(count(firstAdoptionSeed, firstReleaseSeed) >= seedsForBackendCoverage ? inEveryAdoptionBatch : []),
+    ...(count(firstReleaseSeed, Infinity) >= seedsForBackendCoverage ? inEveryReleaseBatch : []),
   ];
   return [
     ...passed.flatMap(({ seed, counts }) =>

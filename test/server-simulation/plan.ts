@@ -101,6 +101,9 @@ export const firstPeopleSeed = 4_290_000_000;
 /** Seeds from here on add a server to an existing group. They have no `Plan`: see `adoption/household.ts`. */
 export const firstAdoptionSeed = 4_294_000_000;
 
+/** Seeds from here on deploy edits, forks and rollbacks. They have no `Plan`: see `releases/team.ts`. */
+export const firstReleaseSeed = 4_294_400_000;
+
 export const noSizeLimit = 256e6;
 export const smallGroupBytes = 60_000;
 

@@ -11,7 +11,9 @@ import { hostMutants } from './mutants/host-mutants.ts';
 import { installOnOpen } from './on-open.ts';
 import { playMeetings } from './people/meetings.ts';
 import { Party } from './people/party.ts';
-import { firstAdoptionSeed, firstPeopleSeed } from './plan.ts';
+import { firstAdoptionSeed, firstPeopleSeed, firstReleaseSeed } from './plan.ts';
+import { playReleases } from './releases/releases.ts';
+import { Team } from './releases/team.ts';
 import type { Report, RunResult } from './report.ts';
 import type { Scenario } from './scenarios/scenarios.ts';
 import type { Site } from './site.ts';
@@ -115,6 +117,7 @@ async function play(stage: Stage, scenario: Scenario | null): Promise<void> {
 }
 
 export function runSeed(seed: number, scenario: Scenario | null = null): Promise<RunResult> {
+  if (seed >= firstReleaseSeed) return runReleases(seed);
   if (seed >= firstAdoptionSeed) return runAdoption(seed);
   if (seed >= firstPeopleSeed) return runParty(seed);
   const stage = new Stage(seed);
@@ -132,6 +135,12 @@ function runAdoption(seed: number): Promise<RunResult> {
   const home = new Household(seed);
   const { scheduler, report } = home;
   return run({ seed, scheduler, report, maxEvents: maxEventsPerRun }, () => playAdoption(home));
+}
+
+function runReleases(seed: number): Promise<RunResult> {
+  const team = new Team(seed);
+  const { scheduler, report } = team;
+  return run({ seed, scheduler, report, maxEvents: maxEventsPerRun }, () => playReleases(team));
 }
 
 /** Runs weeks in the life of a group that no server hosts. */

@@ -3,7 +3,8 @@ import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { seedsFrom } from '../../../scripts/simulate-server/pool.ts';
 import { seedsWith } from '../focus.ts';
 import { serverMutants } from '../mutants/mutants.ts';
-import { firstPeopleSeed } from '../plan.ts';
+import type { ServerMutant } from '../mutants/server-mutant.ts';
+import { firstPeopleSeed, firstReleaseSeed } from '../plan.ts';
 import { mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
 import { startSimulationWorker } from './simulation-worker.ts';
 
@@ -14,6 +15,11 @@ afterAll(() => correct.close());
 
 const passes = async (seed: number): Promise<boolean> => (await correct.run(seed)).violation === null;
 
+function candidatesFor({ focus }: ServerMutant): readonly number[] {
+  if (focus === 'people') return seedsFrom(firstPeopleSeed, 100);
+  return focus === 'releases' ? seedsFrom(firstReleaseSeed, 100) : seedsWith(focus, 100);
+}
+
 test.each(serverMutants)('the server simulation detects the injected bug $name', mutantTest, async (mutant) => {
   const mutated = await startSimulationWorker(mutant);
   onTestFinished(() => mutated.close());
@@ -23,7 +29,7 @@ test.each(serverMutants)('the server simulation detects the injected bug $name',
       return violation !== null && mutant.breaks.includes(violation.invariant);
     },
     passes,
-    candidates: mutant.focus === 'people' ? seedsFrom(firstPeopleSeed, 100) : seedsWith(mutant.focus, 100),
+    candidates: candidatesFor(mutant),
   });
 });
 
