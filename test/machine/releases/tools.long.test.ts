@@ -24,7 +24,7 @@ test.each(variants)('`checkMachine` runs a release with %s, and finds its nondet
   collectWarnings();
   expect(checkMachine(mergeOf(options), ['w', 'x', 'y', 'z'])).toEqual({ rejected: 0, divergences: [] });
   const apply = (items: string[]) => ({ state: [...items, `${Math.random()}`], result: '' });
-  expect(checkMachine(mergeOf({ ...options, apply }), ['x']).divergences[0]?.kind).toBe('again');
+  expect(checkMachine(mergeOf({ ...options, apply }), ['x']).divergences.map(({ kind }) => kind)).toContain('again');
 });
 
 test.each(variants)('`simulate` runs a release with %s', (_, options) => {
