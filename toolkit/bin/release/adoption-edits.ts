@@ -69,7 +69,7 @@ function pinEdit({ packages }: ReleaseRecord): string[] {
 function testEdit(): string[] {
   const file = readdirSync('.').find((name) => /^playwright\.config\.m?[jt]s$/.test(name));
   const flags = '--mode test --outDir test-results/site';
-  const changed = changeLine(file, /vite build(?!.*--mode test).*vite preview/, (line) =>
+  const changed = changeLine(file, /vite build(?![^&]*--mode test).*vite preview/, (line) =>
     line.replace('vite build', `$& ${flags}`).replace(/vite preview( --mode test)?/, `vite preview ${flags}`),
   );
   if (changed.length > 0) return [`In ${file}, let the tests build the working file:`, ...changed];
