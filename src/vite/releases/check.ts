@@ -1,7 +1,7 @@
 /** What must hold before releases are built or run. Nothing here writes a file. */
-import { draftFiles, type History, readHistory } from './history.ts';
+import { draftFiles, readHistory } from './history.ts';
 import { indexFiles, isIndexCurrent } from './index-file.ts';
-import type { InstalledPackages } from './packages.ts';
+import { type InstalledPackages, packageNameOf } from './packages.ts';
 import { Refusal, releaseCommand, shown } from './refusal.ts';
 import { recordedPackage, type Release } from './release.ts';
 import { hasRules, type WorkingRules } from './working-rules.ts';
@@ -14,7 +14,8 @@ const advice = `Run ${releaseCommand} on your computer, and commit the result.`;
  */
 export function outdatedImports(release: Release, installed: InstalledPackages): ReadonlyMap<string, string> {
   const changes = new Map<string, string>();
-  for (const imported of release.importedNames) {
+  for (const specifier of release.packageImports) {
+    const imported = packageNameOf(specifier) ?? specifier;
     const entry = recordedPackage(release, imported);
     const name = entry && installed.nameFor(...entry, release.folder, `The release ${release.id}`);
     if (name !== undefined && name !== imported) changes.set(imported, name);
@@ -23,6 +24,7 @@ export function outdatedImports(release: Release, installed: InstalledPackages):
 }
 
 export interface Checked {
+  readonly releases: readonly Release[];
   readonly head: Release;
   /** The module that exports the machine. */
   readonly index: string;
@@ -34,7 +36,7 @@ export interface Checked {
  * @throws Refusal
  */
 export async function checkFolder(folder: string, installed: InstalledPackages): Promise<Checked | null> {
-  const { releases, heads }: History = await readHistory(folder);
+  const { releases, heads } = await readHistory(folder);
   const [head, ...others] = heads;
   if (head === undefined) return null;
   for (const release of releases) {
@@ -48,13 +50,16 @@ export async function checkFolder(folder: string, installed: InstalledPackages):
   if (index === undefined || ![index, ...more].every((path) => isIndexCurrent(path, releases))) {
     throw new Refusal(`The index of ${shown(folder)} does not match its releases.`, advice);
   }
-  return { head, index };
+  return { releases, head, index };
 }
 
 /** Like `checkFolder`, and checks that the newest release has the working rules. */
 export async function checkRules(working: WorkingRules): Promise<Checked | null> {
   const checked = await checkFolder(working.folder, working.installed);
   if (checked === null) return null;
+  for (const { folder, packageImports } of checked.releases) {
+    for (const specifier of packageImports) working.refuseAlias(specifier, folder);
+  }
   for (const file of draftFiles(working.folder).values()) {
     throw new Refusal(`${shown(file)} belongs to a release that is not finished.`, advice);
   }

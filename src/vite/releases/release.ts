@@ -35,8 +35,8 @@ export interface ReleaseCode {
 export interface Release extends ReleaseRecord, ReleaseCode {
   readonly id: string;
   readonly folder: string;
-  /** The names by which the files import packages, which can be aliases. */
-  readonly importedNames: ReadonlySet<string>;
+  /** The specifiers with which the files import packages. They can name aliases. */
+  readonly packageImports: ReadonlySet<string>;
 }
 
 export const releaseFormat = 1;
@@ -63,7 +63,7 @@ export function recordedPackage({ packages }: ReleaseRecord, imported: string): 
 }
 
 /** Resolves the imports of frozen files, which need no configuration, and no installed package. */
-function frozenResolver(record: ReleaseRecord, folder: string, importedNames: Set<string>): Resolver {
+function frozenResolver(record: ReleaseRecord, folder: string, packageImports: Set<string>): Resolver {
   return {
     resolve(specifier) {
       const imported = packageNameOf(specifier);
@@ -74,7 +74,7 @@ function frozenResolver(record: ReleaseRecord, folder: string, importedNames: Se
       }
       const [name, found] = recordedPackage(record, imported) ?? [];
       if (name === undefined || found === undefined) throw new Refusal(`It imports ${imported}.`);
-      importedNames.add(imported);
+      packageImports.add(specifier);
       return { kind: 'package', name, subpath: specifier.slice(imported.length), record: found };
     },
   };
@@ -92,12 +92,12 @@ export async function readRelease(folder: string): Promise<Release> {
   if (record.format > releaseFormat) {
     throw new UnknownFormat(`A newer Flotilla has made the release ${basename(folder)}. Install that version again.`);
   }
-  const importedNames = new Set<string>();
-  const resolver = frozenResolver(record, folder, importedNames);
+  const packageImports = new Set<string>();
+  const resolver = frozenResolver(record, folder, packageImports);
   const rules = await traceModules(join(folder, record.file), resolver);
   const conversions = new Map<string, ModuleGraph>();
   for (const { id, conversions: file } of record.parents) {
     if (file !== undefined) conversions.set(id, await traceModules(join(folder, file), resolver));
   }
-  return { ...record, rules, conversions, id: idOf(record, { rules, conversions }), folder, importedNames };
+  return { ...record, rules, conversions, id: idOf(record, { rules, conversions }), folder, packageImports };
 }

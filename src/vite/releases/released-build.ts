@@ -75,12 +75,7 @@ export async function prepareBuild(
   settings: ReleaseSettings,
   resolveInPlugins: ViteResolver,
 ): Promise<Transform> {
-  const resolveInVite = config.createResolver();
-  const working = new WorkingRules(
-    config.root,
-    settings,
-    async (...given) => (await resolveInVite(...given)) ?? resolveInPlugins(...given),
-  );
+  const working = new WorkingRules(config, settings, resolveInPlugins);
   const replacement = await chooseMachine(config, working);
   const name = basename(working.file).toLowerCase();
   return (code, id) => {

@@ -22,6 +22,7 @@ export interface ViteConfig {
   readonly command: string;
   readonly configFile?: string | undefined;
   readonly build: { readonly outDir: string };
+  readonly resolve: { readonly alias: readonly { readonly find: string | RegExp }[] };
   readonly plugins: readonly { readonly name: string; readonly api?: unknown }[];
   readonly logger: { warn(message: string): void };
   createResolver(): (specifier: string, importer: string) => Promise<string | undefined>;

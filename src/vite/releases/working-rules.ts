@@ -8,7 +8,7 @@ import { findOutsideInput } from './outside-input.ts';
 import { digestOfPackage, findPackage, InstalledPackages, packageNameOf, type PackageRecord } from './packages.ts';
 import { pathFrom, Refusal, shown } from './refusal.ts';
 import { idOf, isId, type Release, releaseFormat } from './release.ts';
-import type { ReleaseSettings } from './settings.ts';
+import type { ReleaseSettings, ViteConfig } from './settings.ts';
 import type { SourceModule } from './source-module.ts';
 import { exportedConstants, isScript } from './syntax.ts';
 
@@ -41,13 +41,31 @@ export class WorkingRules implements Resolver {
   readonly folder: string;
   readonly installed: InstalledPackages = new InstalledPackages();
   readonly #resolveInVite: ViteResolver;
+  readonly #aliases: ViteConfig['resolve']['alias'];
 
-  /** @param root Vite's root, to which the settings are relative */
-  constructor(root: string, settings: ReleaseSettings, resolveInVite: ViteResolver) {
-    this.file = realPath(resolve(root, settings.file));
+  /** @param resolveInPlugins resolves an import that Vite's own resolver does not know */
+  constructor(
+    config: Pick<ViteConfig, 'root' | 'resolve' | 'createResolver'>,
+    settings: ReleaseSettings,
+    resolveInPlugins: ViteResolver,
+  ) {
+    this.file = realPath(resolve(config.root, settings.file));
     this.export = settings.export;
-    this.folder = realPath(resolve(root, settings.folder));
-    this.#resolveInVite = resolveInVite;
+    this.folder = realPath(resolve(config.root, settings.folder));
+    const resolveItself = config.createResolver();
+    this.#resolveInVite = async (...given) => (await resolveItself(...given)) ?? resolveInPlugins(...given);
+    this.#aliases = config.resolve.alias;
+  }
+
+  /** @throws Refusal if an alias would replace the import of a package, which frozen files keep as it is written */
+  refuseAlias(specifier: string, importer: string): void {
+    const matches = (find: string | RegExp): boolean =>
+      typeof find === 'string' ? `${specifier}/`.startsWith(`${find}/`) : specifier.search(find) >= 0;
+    if (!this.#aliases.some(({ find }) => matches(find))) return;
+    throw new Refusal(
+      `${shown(importer)} imports the package ${specifier}, which an alias of Vite replaces with other code.`,
+      'Remove that alias, import the other code by its own name in the working files, and try again.',
+    );
   }
 
   /**
@@ -73,6 +91,7 @@ export class WorkingRules implements Resolver {
     // A package of the workspace changes without a new version, so it is copied like the project's own files.
     const home = name === null ? null : findPackage(name, dirname(importer));
     if (name !== null && home !== null && isInstalled(home) && (path === null || isInside(home, path))) {
+      this.refuseAlias(specifier, importer);
       const record = this.installed.find(name, dirname(importer));
       if (record !== null) return { kind: 'package', name, subpath: specifier.slice(name.length), record };
     }

@@ -192,6 +192,17 @@ describe('a package', () => {
     await expect(project.check()).rejects.toThrow('the installed files of @scope/inner@2.0.0 differ');
   });
 
+  test.each(['limits', /^lim/])('is refused if the alias %s replaces it, even only in a release', async (find) => {
+    const { project, id } = await released();
+    project.aliases = [{ find }];
+    await expect(project.firstId()).rejects.toThrow('src/rules.ts imports the package limits, which an alias');
+    project.write({ 'src/rules.ts': 'export const machine = 0;' });
+    const second = await project.freeze({ version: 1002, parents: [id] });
+    await expect(project.check()).rejects.toThrow(`${id} imports the package limits, which an alias`);
+    project.aliases = [{ find: 'lim' }];
+    expect(await project.check()).toBe(second);
+  });
+
   test('may be laid out as pnpm does, and differ in what depends on the system', async () => {
     const { project, id } = await released();
     const store = project.at('node_modules/.pnpm/limits@1.0.0/node_modules');

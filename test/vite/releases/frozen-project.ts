@@ -4,7 +4,7 @@ import { checkRules } from '../../../src/vite/releases/check.ts';
 import { readHistory } from '../../../src/vite/releases/history.ts';
 import type { ModuleGraph } from '../../../src/vite/releases/module-graph.ts';
 import { defaultSettings } from '../../../src/vite/releases/settings.ts';
-import { firstIdOf, WorkingRules } from '../../../src/vite/releases/working-rules.ts';
+import { firstIdOf, type ViteResolver, WorkingRules } from '../../../src/vite/releases/working-rules.ts';
 import { writeIndex, writeRelease } from '../../../toolkit/bin/release/folder-writes.ts';
 import { freezeFiles } from '../../../toolkit/bin/release/frozen-files.ts';
 import { ProjectFolder } from './project-folder.ts';
@@ -18,12 +18,14 @@ interface Step {
 
 export class FrozenProject extends ProjectFolder {
   file = 'src/rules.ts';
+  aliases: readonly { readonly find: string | RegExp }[] = [];
 
   /** Resolves only relative imports with their extensions. */
   working(): WorkingRules {
-    return new WorkingRules(this.root, { ...defaultSettings, file: this.file }, (specifier, importer) =>
-      Promise.resolve(specifier.startsWith('.') ? join(dirname(importer), specifier) : undefined),
-    );
+    const resolve: ViteResolver = (specifier, importer) =>
+      Promise.resolve(specifier.startsWith('.') ? join(dirname(importer), specifier) : undefined);
+    const config = { root: this.root, resolve: { alias: this.aliases }, createResolver: () => resolve };
+    return new WorkingRules(config, { ...defaultSettings, file: this.file }, resolve);
   }
 
   async firstId(): Promise<string> {

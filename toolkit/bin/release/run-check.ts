@@ -57,7 +57,7 @@ export async function evaluate(
   if (options === undefined || !('initial' in options && 'apply' in options) || machine.fingerprint !== undefined) {
     throw new Refusal(
       `\`${working.export}\` of ${file} must come from \`defineMachine\`, without a \`fingerprint\`.`,
-      'A byte machine or a persistent machine needs versions by hand: see the guide to migrations.',
+      'A byte machine or a persistent machine needs versions by hand: remove the plugin `releases` for it.',
     );
   }
   for (const { previous } of steps) {

@@ -11,7 +11,7 @@ import {
   type ViteConfig,
 } from '../../../src/vite/releases/settings.ts';
 import { descendants, exportedConstants, nameOf, parseScript, readText } from '../../../src/vite/releases/syntax.ts';
-import { realPath, type ViteResolver, WorkingRules } from '../../../src/vite/releases/working-rules.ts';
+import { realPath, WorkingRules } from '../../../src/vite/releases/working-rules.ts';
 
 /** What is used of Vite, in the form that all its versions since 5 have. */
 interface Vite {
@@ -97,10 +97,7 @@ export class ViteProject {
   }
 
   #rulesOf(settings: ReleaseSettings): WorkingRules {
-    const resolveInVite = this.config.createResolver();
-    const resolver: ViteResolver = async (...given) =>
-      (await resolveInVite(...given)) ?? this.#resolveInPlugins(...given);
-    return new WorkingRules(this.config.root, settings, resolver);
+    return new WorkingRules(this.config, settings, (...given) => this.#resolveInPlugins(...given));
   }
 
   /** Starts the project's plugins, without listening. Only an alias that a plugin resolves needs that. */
