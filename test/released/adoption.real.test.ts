@@ -1,7 +1,7 @@
 /** The project that release 0.7.0 generated adopts `flotilla release`, and keeps the boards that it has stored. */
 import { execFileSync } from 'node:child_process';
 import { chmodSync, symlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { assert, expect, onTestFinished, test, vi } from 'vitest';
 import { createSignalingServer } from '../../signaling-server/index.ts';
@@ -76,6 +76,7 @@ test('a project of fece9267 follows the printed edits, deploys an edit, and keep
   expect(project.ids()).toHaveLength(2);
 
   const machine = await build(project, 'edited');
+  symlinkSync(resolve('node_modules/node-datachannel'), project.at('node_modules/node-datachannel'));
   const today = (await importFile(project.at('node_modules/flotilla/dist/lib/src/node/index.js'))) as typeof NodeEntry;
   const database = await today.LevelDatabase.open(stored);
   const host = await today.openNodeHost({ database });
