@@ -91,12 +91,7 @@ const compilerOptions = {
 };
 const files = {
   'context.d.ts': context,
-  // React Router and Angular are not dependencies, so their guides are checked only for their use of Flotilla.
-  'react-router.d.ts': `declare module 'react-router' {
-    export function Outlet(): null;
-    export function useNavigate(): (to: string) => void | Promise<void>;
-    export function useParams(): Readonly<Record<string, string | undefined>>;
-  }`,
+  // Angular is not a dependency, so its guide is checked only for its use of Flotilla.
   'angular.d.ts': `declare module '@angular/core' {
     export function Injectable(options: { providedIn: 'root' }): (target: unknown, context?: unknown) => void;
     export function inject<T>(token: new () => T): T;

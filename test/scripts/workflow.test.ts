@@ -2,9 +2,10 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
 const script = readFileSync('.ci/run', 'utf8');
+const [fullTier = ''] = /^run_part\(\).*?^\}/ms.exec(script) ?? [];
 
 test('the GitHub workflow and `.ci/run full` both run every part', () => {
-  const parts = [...script.matchAll(/^ +([\w-]+)\)$/gm)].map(([, part]) => part);
+  const parts = [...fullTier.matchAll(/^ +([\w-]+)\)$/gm)].map(([, part]) => part);
   expect(script).toContain(`all_parts=(${parts.join(' ')})`);
   const started = [...script.matchAll(/^ *run_parts (.+)$/gm)].flatMap(([, names = '']) => names.split(' '));
   expect(new Set(started)).toEqual(new Set(parts));
@@ -16,7 +17,6 @@ test.each([
   ['e2e', 'e2e/playwright.config.ts'],
 ])('the full tier runs every project of `npm run %s`', (runner, config) => {
   const { scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as { scripts: { test: string } };
-  const [fullTier = ''] = /^run_part\(\).*?^\}/ms.exec(script) ?? [];
   const commands = [...scripts.test.split('&&'), ...fullTier.split('\n')];
   const unfiltered = commands.filter((command) => command.includes(`npm run ${runner} `) && !command.includes('test/'));
   const started = [...unfiltered.join(' ').matchAll(/--project (\w+)/g)].map(([, name]) => name);

@@ -1,6 +1,8 @@
 /** docs/internals/simulation.md names every fault, simulated or not, every situation, and every invariant. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { readInvariantIds } from '../../../scripts/rules/rule-ids.ts';
+import { pathsBelow } from '../../../scripts/shared/paths-below.ts';
 import { allProbes, earlyCommitProbes } from '../../../toolkit/simulation/checkers/probes.ts';
 import { allFaultKinds, faultsElsewhere } from '../../../toolkit/simulation/faults/fault-kinds.ts';
 
@@ -19,8 +21,12 @@ describe('docs/internals/simulation.md', () => {
     for (const probe of [...allProbes, ...earlyCommitProbes]) expect(page).toContain(`\`${probe}\``);
   });
 
-  it('names every invariant', () => {
-    const numbered = (letter: string, count: number) => Array.from({ length: count }, (_, i) => `${letter}${i + 1}`);
-    for (const name of [...numbered('S', 21), ...numbered('L', 8)]) expect(page).toMatch(new RegExp(`\\b${name}\\b`));
+  it('has a table row for each invariant that the simulator reports, and for no other', () => {
+    const sources = pathsBelow('toolkit/simulation')
+      .filter((path) => path.endsWith('.ts'))
+      .map((path) => readFileSync(`toolkit/simulation/${path}`, 'utf8'));
+    const reported = sources.join('').match(/(?<=')[SL]\d+(?=')/g);
+    expect(reported).toContain('S1');
+    expect(new Set(readInvariantIds(page))).toEqual(new Set(reported));
   });
 });
