@@ -1,4 +1,5 @@
-# Repeats the integration tests with the newest release of each peer, which is what a new project installs.
+# Repeats the integration tests with the newest release of each peer, which is what a new project installs, and looks
+# for known vulnerabilities.
 name: Newest peers
 
 on:
@@ -10,6 +11,19 @@ permissions:
   contents: read
 
 jobs:
+  # The packages that the build bundles are development dependencies, and a user's audit cannot see them.
+  audit:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm audit --include dev
+
   newest:
     runs-on: ubuntu-latest
     timeout-minutes: 120
