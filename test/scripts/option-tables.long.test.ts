@@ -28,6 +28,7 @@ const described: Readonly<Record<string, string>> = {
   'guides/signaling-worker.md#Options': 'flotilla/signaling-worker SignalingWorkerOptions',
   'guides/tuning.md#Heartbeat interval and election timeout': 'flotilla TimingOptions',
   'guides/tuning.md#Snapshots': 'flotilla CreateOptions.snapshots',
+  'guides/vite.md#Releases': 'flotilla/vite ReleasesOptions',
 };
 const serveFlags = 'self-hosting.md#Server options';
 

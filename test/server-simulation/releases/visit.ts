@@ -1,11 +1,20 @@
 /** One tab that has loaded a build. It asks for an upgrade when it has opened the group, or a little later. */
 import { isVoter } from '../../../src/core/configuration.ts';
 import type { RaftError } from '../../../src/errors.ts';
+import type { Host } from '../../../src/host/host.ts';
 import type { Browser } from '../browser.ts';
+import type { Report } from '../report.ts';
 import { type CloseManner, Tab } from '../tab.ts';
-import type { ListGroup } from './ledger.ts';
+import type { Ledger, ListGroup } from './ledger.ts';
 import type { Build } from './project.ts';
-import type { Team } from './team.ts';
+
+/** What a visit needs of its team. */
+interface Team {
+  readonly report: Report;
+  readonly ledger: Ledger;
+  readonly visits: Set<Visit>;
+  enter(host: Host, visit: Visit): Promise<ListGroup>;
+}
 
 export class Visit {
   readonly name: string;
