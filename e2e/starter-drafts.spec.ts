@@ -225,7 +225,7 @@ test("leaving a board deletes its drafts in all tabs, and no other board's @long
 
 test('a draft stays in its field if it cannot be sent @long', async ({ visit }) => {
   const ann = await visit('Ann');
-  // The schema fails this command before it is sent, as a halted page fails any command.
+  // The visible board refuses this command before it is sent, as a halted page fails any command.
   const text = 'Trip '.repeat(20);
   await title(ann).evaluate((field) => field.removeAttribute('maxlength'));
   await title(ann).fill(text);

@@ -3,7 +3,7 @@ import type { BrowserContext, Locator, Page } from 'playwright/test';
 import { DeployedStarter } from './deployed-starter.ts';
 import { Firefox } from './firefox.ts';
 import { test as base, expect } from './fixtures.ts';
-import { add, button, cards, dragTo, drop, linkOf, newTab, region, status } from './starter.ts';
+import { add, button, cards, dragTo, drop, leaveInTurn, linkOf, newTab, region, status } from './starter.ts';
 
 const handwritten = new DeployedStarter(false);
 const released = new DeployedStarter(true);
@@ -234,27 +234,40 @@ test('a draft that cannot be stored prevents the reload, and stays readable afte
   await question;
 });
 
+/** Ben's new page stores a card while Ann is away. The site is rolled back, he reloads, and Ann returns. */
+async function rollBackWithOutbox({
+  site,
+  visit,
+}: Pick<Fixtures, 'site' | 'visit'>): Promise<{ ann: Page; ben: Page }> {
+  const { ann, ben } = await oldAndNew({ site, visit });
+  const tab = await leaveInTurn(ann, ben, 'Done', 'Rest');
+  await add(tab, 'To do', 'Shop');
+  await tab.waitForFunction(() => !Object.keys(localStorage).some((key) => key.startsWith('draft ')));
+  await site.deploy('first');
+  expect(await loadsDuringChecks(tab, () => hide(tab))).toBe(0);
+  await button(tab, 'Reload').click();
+  await expect(region(tab, 'Later')).toBeHidden();
+  return { ann: await newTab(ann.context(), tab.url()), ben: tab };
+}
+
 test("a rolled-back page says what its browser's unsent change waits for, and sends it later @long", async ({
   site,
   visit,
 }) => {
-  const { ann, ben } = await oldAndNew({ site, visit });
-  const address = ann.url();
-  await ben.close();
-  await add(ann, 'Done', 'Rest');
-  await expect(status(ann)).toHaveText(saved);
-  await ann.close();
-  const tab = await newTab(ben.context(), address);
-  await add(tab, 'To do', 'Shop');
-  await tab.waitForFunction(() => !Object.keys(localStorage).some((key) => key.startsWith('draft ')));
-
-  await site.deploy('first');
-  await tab.reload();
-  const other = await newTab(ann.context(), address);
-  await expect(status(tab)).toHaveText('You have 1 unsaved change waiting for an update of the app');
+  const { ann, ben } = await rollBackWithOutbox({ site, visit });
+  await expect(status(ben)).toHaveText('You have 1 unsaved change waiting for an update of the app');
   await site.deploy('second');
-  await hide(tab);
-  await expect(cards(other, 'To do')).toHaveText(['Shop']);
+  await expect(cards(ann, 'To do')).toHaveText(['Shop']);
+});
+
+test.describe('without fingerprints', () => {
+  test.use({ hasReleases: false });
+
+  test('a rolled-back page keeps the text of an unsent card @long', async ({ site, visit }) => {
+    const { ben } = await rollBackWithOutbox({ site, visit });
+    await expect(region(ben, 'Refused cards')).toContainText('ShopNot saved: This needs another version of the app.');
+    await expect(status(ben)).toHaveText(saved);
+  });
 });
 
 test('a card above a lowered limit can be edited, moved, removed and brought back @long', async ({ site, visit }) => {

@@ -2,7 +2,7 @@
 import { RaftError } from 'flotilla';
 import { useVersions } from 'flotilla/react';
 import { Component, type ReactNode, useEffect } from 'react';
-import { type BoardGroup, useGroup } from './group.ts';
+import { type BoardGroup, useGroup, usePending } from './group.ts';
 import { unstoredTexts } from './local-value.ts';
 import { type Update, useUpdate } from './use-update.ts';
 
@@ -44,7 +44,9 @@ const whileBehind: Partial<Record<Update, string>> = {
 
 function ReloadOffer({ isBehind }: { isBehind: boolean }) {
   const group = useGroup();
-  const { update, reload } = useUpdate('hidden', () => hasUnstoredData(group));
+  // Unless this page is behind, the other build may be a rollback, which could not send this page's pending changes.
+  const mayStrand = usePending().length > 0 && !isBehind;
+  const { update, reload } = useUpdate(mayStrand ? 'never' : 'hidden', () => hasUnstoredData(group));
   const sentences: typeof whileBehind = {
     available: 'A newer version is available. Reload the page to get it.',
     'not-loaded': notLoaded,

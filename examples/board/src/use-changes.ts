@@ -53,7 +53,9 @@ export function useChanges() {
 
   function report(command: Command, error: RaftError) {
     if (isHarmless(group, command, error) || keepUntilUpgrade(group, command, error)) return;
-    if (!keepRefused(group.id, command, error.userMessage)) setNotice(error.userMessage);
+    // After a rollback, the outbox can have a change of the withdrawn version, and no reload helps.
+    const reason = error.code === 'VERSION_NOT_IN_FORCE' ? 'This needs another version of the app.' : error.userMessage;
+    if (!keepRefused(group.id, command, reason)) setNotice(reason);
   }
 
   // The outbox also sends the changes from before a reload, and those of a tab that has closed meanwhile.

@@ -42,16 +42,16 @@ function isReloadDue(build: string) {
 
 /**
  * Checks the site with growing pauses, and reloads the page once the site has another build.
- * @param when `hidden` reloads only while the user is not looking
+ * @param when when the page reloads itself; `hidden` means only while the user is not looking
  * @param losesData returns true while a reload would lose something
  */
-export function useUpdate(when: 'hidden' | 'always', losesData: () => boolean) {
+export function useUpdate(when: 'never' | 'hidden' | 'always', losesData: () => boolean) {
   const [build, setBuild] = useState<string | null>();
 
   // Deciding only right after a check keeps a page without a network from reloading into the browser's error page.
   const onChecked = useEffectEvent((found: string | null, elapsedMs: number) => {
     setBuild(found);
-    const isWelcome = document.hidden || (when === 'always' && elapsedMs > noticeMs);
+    const isWelcome = document.hidden ? when !== 'never' : when === 'always' && elapsedMs > noticeMs;
     if (found && found !== 'same' && isWelcome && isReloadDue(found) && !losesData()) reloadFor(found);
   });
 
