@@ -63,7 +63,7 @@ export function usePackedPackage(): void {
   afterAll(() => rmSync(installation, { recursive: true, force: true }));
 }
 
-const packed = (path: string): string => join(installation, 'node_modules/flotilla', path);
+export const packed = (path: string): string => join(installation, 'node_modules/flotilla', path);
 
 export const importTesting = (): Promise<typeof Testing> =>
   import(pathToFileURL(packed('dist/lib/toolkit/testing/index.js')).href) as Promise<typeof Testing>;
@@ -162,7 +162,7 @@ export class ToolProject extends ProjectFolder {
   }
 }
 
-function outputOf({ status, output }: Outcome, expected: number): string {
+export function outputOf({ status, output }: Outcome, expected: number): string {
   expect(status, output).toBe(expected);
   return output;
 }
