@@ -329,6 +329,25 @@ async function deployNewReducer(week: Week, eve: BoardUser): Promise<void> {
   for (const { title } of [ann, ben, eve]) await expect(title).toHaveValue(week.title);
 }
 
+/** Only Eve loads the old build. The others keep working, and her page continues by itself after a deployment. */
+async function rollBack(week: Week, eve: BoardUser): Promise<void> {
+  const { site, ann, ben, saved } = week;
+  await site.rollBack();
+  await eve.page.reload();
+  await expect(eve.status).toContainText('does not offer now');
+  await expect(eve.button('Reload')).toBeHidden();
+  await expect(eve.region('To do')).toBeHidden();
+  await expectAccessible(eve.page, 'the halted page');
+  await ann.add('To do', 'Buy milk');
+  saved['To do'].unshift('Buy milk');
+  await allSee(week, ann, ben);
+
+  await site.deploy();
+  // The pauses between her page's checks of the site grow to a minute.
+  await expect(eve.title).toHaveValue(week.title, { timeout: 120_000 });
+  await allSee(week, ann, ben, eve);
+}
+
 async function leaveBoard(week: Week, eve: BoardUser): Promise<void> {
   const { ann, ben, saved } = week;
   const address = eve.page.url();
@@ -451,6 +470,7 @@ for (const isHosted of [false, true]) {
     const eve = await test.step('Eve opens the old link while nobody is online', () => openOldLink(week));
     collectErrors(eve);
     await test.step('a new reducer is deployed while old pages are open', () => deployNewReducer(week, eve));
+    await test.step('the site is rolled back, and deployed again', () => rollBack(week, eve));
     await inFirefox('Fay returns three builds later', fay, (user) => returnInFirefox(week, user, eve));
     await test.step('Eve leaves the board', () => leaveBoard(week, eve));
     if (!isHosted) await test.step('Ben continues without Ann, who returns later', () => continueWithoutAnn(week));

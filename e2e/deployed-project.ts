@@ -17,6 +17,8 @@ export class DeployedProject {
   readonly address: string;
   readonly #project: CreatedProject;
   readonly #site: string;
+  /** The folders that the site has served, in order. */
+  readonly #deployments: string[] = [];
   #wrangler: RunningWrangler | null = null;
 
   static async open(project: CreatedProject): Promise<DeployedProject> {
@@ -85,13 +87,27 @@ export class DeployedProject {
     // A dry run makes no release.
     await this.#project.run('npx', '--no', '--', 'flotilla', 'release');
     await this.#project.run('npm', 'run', 'deploy', '--', '--dry-run', '--outdir', '.wrangler/upload');
+    const config = JSON.parse(this.read('wrangler.json')) as WranglerConfig;
+    const upload = join(folder, `.wrangler/deployments/${this.#deployments.length}`);
+    cpSync(join(folder, config.assets.directory), join(upload, config.assets.directory), { recursive: true });
+    cpSync(join(folder, '.wrangler/upload/worker.js'), join(upload, 'worker.js'));
+    writeFileSync(join(upload, 'wrangler.json'), JSON.stringify({ ...config, build: undefined, no_bundle: true }));
+    await this.#serve(upload);
+  }
+
+  /** Serves the previous deployment again, as Cloudflare's rollback does. */
+  async rollBack(): Promise<void> {
+    const previous = this.#deployments.at(-2);
+    if (previous === undefined) throw new Error('there is no previous deployment');
+    await this.#serve(previous);
+  }
+
+  async #serve(upload: string): Promise<void> {
     await this.stop();
     const config = JSON.parse(this.read('wrangler.json')) as WranglerConfig;
-    const assets = join(this.#site, config.assets.directory);
-    rmSync(assets, { recursive: true, force: true });
-    cpSync(join(folder, config.assets.directory), assets, { recursive: true });
-    cpSync(join(folder, '.wrangler/upload/worker.js'), join(this.#site, 'worker.js'));
-    writeFileSync(join(this.#site, 'wrangler.json'), JSON.stringify({ ...config, build: undefined, no_bundle: true }));
+    rmSync(join(this.#site, config.assets.directory), { recursive: true, force: true });
+    cpSync(upload, this.#site, { recursive: true });
+    this.#deployments.push(upload);
     await this.#start();
   }
 
