@@ -6,6 +6,7 @@ import { deriveTopic } from '../../../identity/derived-keys.ts';
 import { SerialQueue } from '../../../queue.ts';
 import type { FormerGroup } from '../catalog/former-groups.ts';
 import { backendOwner, isIncomplete } from '../catalog/group-index.ts';
+import { logGroupCount } from '../groups/limit-warnings.ts';
 import type { ServerDeps } from '../groups/server-deps.ts';
 
 /** Why the server cannot host a group at the moment. The page shows the message and retries later. */
@@ -126,7 +127,9 @@ export class GroupRegistration {
     if (former !== undefined) return this.#takeBack(invite, former);
     const refusal = { code: 'one-group', message: oneGroup } as const;
     if (index.isBackendName) return refusal;
-    if ((await this.#quota.countOf(owner)) >= settings.maxGroups) {
+    const count = await this.#quota.countOf(owner);
+    logGroupCount(settings, owner, count + 1);
+    if (count >= settings.maxGroups) {
       const scope = owner === null ? '' : ' per token';
       return { code: 'too-many-groups', message: `this server hosts up to ${settings.maxGroups} groups${scope}` };
     }

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { fullAccess } from '../../../../src/identity/derived-keys.ts';
 import type { DecodedInvite } from '../../../../src/identity/invite.ts';
 import type { EntryChange } from '../../../../src/server/hosting/catalog/group-index.ts';
+import { describeEvent, problemLog } from '../../../../src/server/namespaces/problem-log.ts';
 import { addGroup, groupId, inviteOf, openCore, openDatabase, openIndex, startDate } from '../fixture.ts';
 
 const access = fullAccess();
@@ -14,6 +15,24 @@ test('limits the groups of each token, also when they are registered concurrentl
   expect(answers).toMatchObject([null, null, { code: 'too-many-groups' }]);
   expect(await core.keep(inviteTo('A'), 'one')).toBeNull();
   expect(await core.keep(inviteTo('C'), 'two')).toBeNull();
+});
+
+test('logs once that maxGroups is near, and once that it has refused a group', async () => {
+  const lines: string[] = [];
+  const logProblem = problemLog((event) => lines.push(describeEvent(event)), '');
+  const core = await openCore(await openDatabase(), { maxGroups: 5, logProblem });
+  const counts = [];
+  for (const letter of 'ABCDEFGFA') {
+    await core.keep(inviteTo(letter), null);
+    counts.push(lines.length);
+  }
+  expect(counts).toEqual([0, 0, 0, 1, 1, 2, 2, 2, 2]);
+  expect(lines).toEqual([
+    expect.stringMatching(/^maxGroups: over 75%/),
+    expect.stringMatching(/^maxGroups: .*refused/),
+  ]);
+  await core.keep(inviteTo('H'), 'another token');
+  expect(lines).toHaveLength(2);
 });
 
 test('refuses a known group with another secret', async () => {
