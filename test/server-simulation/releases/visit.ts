@@ -2,6 +2,7 @@
 import { isVoter } from '../../../src/core/configuration.ts';
 import type { RaftError } from '../../../src/errors.ts';
 import type { Host } from '../../../src/host/host.ts';
+import type { Dice } from '../../../toolkit/world/dice.ts';
 import type { Browser } from '../browser.ts';
 import type { Report } from '../report.ts';
 import { type CloseManner, Tab } from '../tab.ts';
@@ -12,6 +13,7 @@ import type { Build } from './project.ts';
 interface Team {
   readonly report: Report;
   readonly ledger: Ledger;
+  readonly dice: Dice;
   readonly visits: Set<Visit>;
   enter(host: Host, visit: Visit): Promise<ListGroup>;
 }
