@@ -33,6 +33,7 @@ const awaited = 'the server has lost its data, and its operator has not restored
 const lost =
   'the server has lost or deleted its copy, and is recovering the group from the newest one that it can find';
 const needsOperator = 'the server was restored from an incomplete backup, and its operator has to recover the group';
+const unknown = 'it has lost its data or was replaced, and the group needs a recovery';
 const oneGroup = "the application's backend has created the only group of this namespace: join it with an invite";
 const rolledBack = 'its copy was cloned or rolled back, and its operator has to recover the group';
 
@@ -81,7 +82,10 @@ export class GroupRegistration {
     if (hosted.isClone) return { code: 'recovering', message: rolledBack };
     if (entry?.restore === 'awaited') return { code: 'recovering', message: awaited };
     const isLost = entry?.restore === 'imported' || (await index.checkpoint(id)) !== null;
-    return isLost ? { code: 'recovering', message: hosted.mayRecover ? lost : needsOperator } : null;
+    if (isLost) return { code: 'recovering', message: hosted.mayRecover ? lost : needsOperator };
+    // A page sends no key if its group has a server already. It never admits this one, and so cannot notice the change.
+    const isStranger = hosted.isEmpty && (await database.group(id))?.keys?.cameBy === noInviteKey;
+    return isStranger ? { code: 'recovering', message: unknown } : null;
   }
 
   /** Stores the key of a new invite, so that the member uses it even if a waiting page triggers the next load. */
