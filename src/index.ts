@@ -77,7 +77,7 @@ export type { OneTabContext, OneTabJob } from './group/one-tab-jobs.ts';
 export type { ReadableStore } from './observable.ts';
 export type { Cause } from './group/cause.ts';
 export type * from './group/deprecated-types.ts';
-export type { GroupStatus, ServerStatus } from './group/status.ts';
+export type { GroupStatus, ServerLoss, ServerStatus } from './group/status.ts';
 export type { AbsentMember } from './group/replica.ts';
 export type { FrameCounts, GroupMetrics, LaneCounts, TrafficMetrics } from './group/metrics.ts';
 export type { OutboxOption } from './host/opening-options.ts';

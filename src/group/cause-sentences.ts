@@ -32,7 +32,10 @@ export const refusals: Readonly<Record<ServerRefusal, string>> = {
 /** Returns whether a code from the signaling server is known. The server is not trusted, so no other text is shown. */
 export const isRefusal = (code: string): code is ServerRefusal => Object.hasOwn(refusals, code);
 
-const describeDailyLimit = (reason: ServerRefusal): string =>
+/** Matches a Worker's refusals at its daily limits. Their codes are general ones, which every release knows. */
+export const isDailyLimit = (message: string): boolean => /daily quota|maxDailyRequestsPerAddress/.test(message);
+
+export const describeDailyLimit = (reason: ServerRefusal): string =>
   `${reason === 'address-full' ? 'your network' : 'this site'} has reached its daily limit, which resets at 00:00 UTC`;
 
 const stalls: Readonly<Record<StallCause, string>> = {

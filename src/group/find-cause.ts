@@ -7,13 +7,10 @@ import { isQuorum, quorumShortfall } from '../core/quorum.ts';
 import { isPair } from '../core/two-voters.ts';
 import type { NodeId } from '../core/types.ts';
 import { isLogOnly } from '../machine/log-command.ts';
-import { isRefusal } from './cause-sentences.ts';
+import { isDailyLimit, isRefusal } from './cause-sentences.ts';
 import type { Cause, Connectivity } from './cause.ts';
 import type { GroupFacts } from './group-facts.ts';
 import type { SomeReplica } from './replica.ts';
-
-/** Matches a Worker's close reasons at its daily limits. Their codes are general ones, which every release knows. */
-const dailyLimit = /daily quota|maxDailyRequestsPerAddress/;
 
 /** Returns why this tab is not connected to all online members; undefined if it is, as far as it knows. */
 export function connectionCause({ signaling, problem, isOffline, webRtc }: Connectivity): Cause | undefined {
@@ -43,7 +40,7 @@ export function connectionCause({ signaling, problem, isOffline, webRtc }: Conne
     default: {
       const [, reason = ''] = problem.split(':');
       if (!isRefusal(reason)) return { kind: 'server-unreachable' };
-      return { kind: 'server-refused', reason, ...(dailyLimit.test(problem) && { isDailyLimit: true }) };
+      return { kind: 'server-refused', reason, ...(isDailyLimit(problem) && { isDailyLimit: true }) };
     }
   }
 }

@@ -55,8 +55,9 @@ export interface ServerStatus {
   /** @deprecated Renamed to `isHosted`. */
   readonly isKept: boolean;
   /**
-   * Why the last request to host the group failed, worded for end users: the server refused it or could not be reached.
-   * Null if the server accepted the group, or the first request is still pending.
+   * Why the last request to host the group failed: the server refused it or could not be reached. Null if the server
+   * accepted the group, or the first request is still pending. It can name the server's options, so show end users
+   * `status().problem` instead.
    */
   readonly problem: string | null;
   /**
@@ -109,11 +110,23 @@ export interface HibernationStatus {
   readonly beforeHibernation?: GroupStatus | undefined;
 }
 
-/** What a feature knows about the server's hosting of the group. */
-export type HostingStatus = Required<Pick<ServerStatus, 'isHosted' | 'problem'>>;
+/**
+ * Why a server that responds does not have its group. After `lost`, its operator may restore the group, or a user may
+ * call `group.recover`. After `deleted`, the server refuses the group permanently.
+ */
+export type ServerLoss = 'lost' | 'deleted';
 
-const serverStatus = (server: Pick<ServerStatus, 'problem'>, isHosted: boolean): ServerStatus => ({
-  ...server,
+/** What a feature knows about the server's hosting of the group. */
+export interface HostingStatus extends Required<Pick<ServerStatus, 'isHosted' | 'problem'>> {
+  /** Replaces `problem` for end users. */
+  readonly userProblem?: string;
+  readonly loss?: ServerLoss;
+  /** Set if the server at the group's address is not the one whose vote the group needs. */
+  readonly isReplaced?: true;
+}
+
+const serverStatus = ({ problem }: Pick<ServerStatus, 'problem'>, isHosted: boolean): ServerStatus => ({
+  problem,
   isHosted,
   // oxlint-disable-next-line typescript/no-deprecated -- the released name
   isKept: isHosted,
@@ -167,6 +180,7 @@ export function groupStatus(
   const delaysCommands = (overdueApi === 'storage' || overdueApi === 'crypto') && hasPendingCommands?.() === true;
   const isWaiting = apparent !== undefined || delaysCommands;
   const cause = isWaiting ? (browserCause(overdueApi, apparent) ?? apparent) : undefined;
+  const serverProblem = server?.userProblem ?? server?.problem ?? undefined;
   const others = member.members.filter(({ isSelf }) => !isSelf);
   const absent = new Set(seen.absent.map(({ id }) => id));
   const missing = others.filter(({ id }) => absent.has(id));
@@ -177,13 +191,13 @@ export function groupStatus(
     link: { connected: idsOf(others.filter(({ connected }) => connected)), missing: idsOf(missing) },
     quorum: { ...quorum, missing: missingVoters },
     ...(cause && { cause }),
-    noLeader: cause ? describeCause(cause, now) : null,
+    noLeader: cause ? (cause.kind === 'not-hosted' && serverProblem) || describeCause(cause, now) : null,
     conflicts,
     ...(unusedInvite && { unusedInvite }),
     ...(server && { server: serverStatus(server, server.isHosted && canServerContinueAlone(member)) }),
   };
   const shown = beforeHibernation === undefined ? status : asAvailable(status, beforeHibernation, clockCause(replica));
-  const problem = mainProblem(shown, connection);
+  const problem = mainProblem(shown, connection, serverProblem);
   return problem === undefined ? shown : { ...shown, problem };
 }
 
@@ -197,9 +211,14 @@ const isolatingCauses: readonly Cause['kind'][] = ['offline', 'no-webrtc', 'not-
  * Chooses `status().problem`: what has ended the group in this tab, else what blocks the user's commands, else a
  * warning.
  * @param connection the result of `connectionCause`
+ * @param serverProblem `server.problem`, worded for end users
  */
-function mainProblem(status: GroupStatus, connection: Cause | undefined): string | undefined {
-  const { stopped, member, cause, noLeader, durability, storageProblem, versionProblem, signaling, server } = status;
+function mainProblem(
+  status: GroupStatus,
+  connection: Cause | undefined,
+  serverProblem: string | undefined,
+): string | undefined {
+  const { stopped, member, cause, noLeader, durability, storageProblem, versionProblem, signaling } = status;
   const ending = stopped ?? member.halted;
   if (ending) return ending.userMessage;
   // A failing disk explains the stall that it causes. A fallback to memory is permanent, so it must not hide a wait.
@@ -207,7 +226,7 @@ function mainProblem(status: GroupStatus, connection: Cause | undefined): string
   if (cause && noLeader !== null && !scheduleCauses.includes(cause.kind)) return noLeader;
   const isIsolated = signaling !== 'connected' && connection && isolatingCauses.includes(connection.kind);
   const signalingProblem = isIsolated ? describeCause(connection, 0) : status.signalingProblem;
-  return versionProblem ?? storageProblem ?? signalingProblem ?? server?.problem ?? noLeader ?? undefined;
+  return versionProblem ?? storageProblem ?? signalingProblem ?? serverProblem ?? noLeader ?? undefined;
 }
 
 /**

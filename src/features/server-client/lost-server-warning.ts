@@ -1,6 +1,6 @@
 /**
  * Warns the developer when a group waits for the vote of a server that it has left behind: its address responds, but
- * belongs to a signaling server or has changed. The timer only decides when to report.
+ * belongs to a signaling server or to another hosting server. The timer only decides when to report.
  */
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
@@ -30,6 +30,9 @@ export function warnOfLostServer(context: FeatureContext): GroupFeature {
   const check = (): void => {
     const { quorum, cause } = context.group.status();
     if (quorum.reached || cause?.kind === 'queued' || !mayHaveLeftServer()) return;
+    // A server that has moved can also be slow, or wait for its operator, whose recovery finds the newest copy.
+    const isReplaced = context.features.some((feature) => feature.status?.().server?.isReplaced);
+    if (serverKeyOf(context.record.signaling) !== null && !isReplaced) return;
     hasWarned = true;
     // oxlint-disable-next-line no-console -- the status is worded for users, and only the developer has the remedy
     console.warn(warning);

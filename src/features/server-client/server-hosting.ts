@@ -9,6 +9,7 @@ import type { GroupFeature } from '../../host/feature.ts';
 import { haveSameHost } from '../../ids.ts';
 import { isLogOnly } from '../../machine/log-command.ts';
 import type { GroupHibernation } from './group-hibernation.ts';
+import { replacedServer } from './hosting-refusal.ts';
 import { registerWithServer } from './server-registration.ts';
 
 /** Supplies the server's invite in an access-controlled group. */
@@ -30,11 +31,6 @@ const recheckMs = 5000;
 const busyMs = 10_000;
 /** How long the first registration waits to learn the group's leader, which may make it unnecessary. */
 const leaderWaitMs = 5000;
-
-const replaced: HostingStatus = {
-  isHosted: false,
-  problem: 'the server is not saving this group: it has lost its data or was replaced, and the group needs a recovery',
-};
 
 export class ServerHosting implements GroupFeature {
   readonly #context: FeatureContext;
@@ -66,7 +62,7 @@ export class ServerHosting implements GroupFeature {
   }
 
   status(): { readonly server: HostingStatus } {
-    return { server: this.#server.isHosted && this.#awaitsFormerServer ? replaced : this.#server };
+    return { server: this.#server.isHosted && this.#awaitsFormerServer ? replacedServer : this.#server };
   }
 
   /** Whether the group waits for a server's vote, and the server at its address has another host key. */

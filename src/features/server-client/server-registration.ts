@@ -6,6 +6,7 @@
 import type { Clock } from '../../clock.ts';
 import type { HostingStatus } from '../../group/status.ts';
 import { Backoff } from '../../retry.ts';
+import { notHosted, refusedBy } from './hosting-refusal.ts';
 import { PolicyFailure } from './policy-fallback.ts';
 import { sealForServer } from './server-public-key.ts';
 import { postToServer } from './server-request.ts';
@@ -21,7 +22,6 @@ const longestTimeoutMs = 80_000;
 const firstRetryMs = 1000;
 /** The maximum backoff. It is long because a server that has refused a group usually refuses it again. */
 const longestRetryMs = 5 * 60_000;
-const maxReasonLength = 300;
 
 /**
  * Sends the encrypted invite to the server, and retries with backoff until the server accepts it.
@@ -47,24 +47,20 @@ export function registerWithServer(
   let request = new AbortController();
   let stopTimer = (): void => undefined;
 
-  const post = async ({ signal }: AbortController): Promise<string | null> => {
+  const post = async ({ signal }: AbortController): Promise<HostingStatus> => {
     const body = await sealForServer(key, new TextEncoder().encode(invite));
     const response = await postToServer({ signaling, route: 'keep', body, options, clock, fetch, signal });
     if (response.status === 404) warnOfMissingRoute(options);
-    return response.ok ? null : reasonOf(response);
+    return response.ok ? { isHosted: true, problem: null } : refusedBy(response);
   };
   const attempt = async (): Promise<void> => {
     request = new AbortController();
     stopTimer = clock.after(timeoutMs, () => request.abort());
-    const problem = await post(request).catch((error: unknown) => {
-      if (error instanceof TokenFailure) return 'this page could not get an access token';
-      if (error instanceof PolicyFailure) return "this site's Content Security Policy (connect-src) blocks the request";
-      return error instanceof RangeError ? 'the key in its address is damaged' : 'it cannot be reached';
-    });
+    const status = await post(request).catch(failedWith);
     if (isCancelled) return;
     stopTimer();
-    changed({ isHosted: problem === null, problem: problem && `the server is not saving this group: ${problem}` });
-    if (problem === null) return;
+    changed(status);
+    if (status.isHosted) return;
     if (request.signal.aborted) timeoutMs = Math.min(longestTimeoutMs, 2 * timeoutMs);
     stopTimer = clock.after(backoff.next(), () => void attempt());
   };
@@ -74,6 +70,15 @@ export function registerWithServer(
     request.abort();
     stopTimer();
   };
+}
+
+function failedWith(error: unknown): HostingStatus {
+  if (error instanceof TokenFailure) return notHosted('this page could not get an access token');
+  if (error instanceof PolicyFailure) {
+    const forUsers = "this site's security settings block the request";
+    return notHosted("this site's Content Security Policy (connect-src) blocks the request", { forUsers });
+  }
+  return notHosted(error instanceof RangeError ? 'the key in its address is damaged' : 'it cannot be reached');
 }
 
 /** The options of the open groups that have warned, because each registers many times. */
@@ -89,14 +94,4 @@ function warnOfMissingRoute(options: TokenOptions): void {
       'again, with its data. To stay with signaling, pass `movedSignaling`, and if the server is gone and was not ' +
       'removed from the group, call `recover({ acceptDataLoss: true })`. See docs/guides/moving.md',
   );
-}
-
-/** Returns the end-user message in the server's error response, truncated, or else a text with the HTTP status. */
-async function reasonOf(response: Response): Promise<string> {
-  const body: unknown = await response.json().catch(() => null);
-  const message = body !== null && typeof body === 'object' && 'message' in body ? body.message : null;
-  if (typeof message === 'string') return message.slice(0, maxReasonLength);
-  return response.status === 404
-    ? 'it does not host groups at the moment (HTTP status 404)'
-    : `it responded with HTTP status ${response.status}`;
 }

@@ -48,7 +48,11 @@ test('a page retries its hosting request until the server accepts, and reports t
   }
   stop();
   expect(told).toEqual([
-    { isHosted: false, problem: 'the server is not saving this group: this server has no room left: ask who runs it' },
+    {
+      isHosted: false,
+      problem: 'the server is not saving this group: this server has no room left: ask who runs it',
+      userProblem: 'the server is not saving this group: it cannot store the group at the moment',
+    },
     { isHosted: false, problem: 'the server is not saving this group: it responded with HTTP status 502' },
     { isHosted: true, problem: null },
   ]);

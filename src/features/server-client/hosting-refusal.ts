@@ -1,0 +1,85 @@
+/**
+ * Interprets a server's refusal to host a group. The server's message is for its operator, and can name flags and
+ * procedures, so end users get a sentence of ours. Released servers use one code for several refusals, which only their
+ * messages tell apart.
+ */
+import { describeDailyLimit, isDailyLimit, isRefusal, refusals } from '../../group/cause-sentences.ts';
+import type { HostingStatus, ServerLoss } from '../../group/status.ts';
+
+const maxMessageLength = 300;
+
+interface Refusal {
+  readonly code: string;
+  readonly message: string;
+}
+
+interface Explanation extends Pick<HostingStatus, 'loss' | 'isReplaced'> {
+  readonly forUsers: string;
+}
+
+const lost: Explanation = { forUsers: "it has lost its data, which the site's owner may restore", loss: 'lost' };
+const replaced: Explanation = { ...lost, isReplaced: true };
+const notRestored = "it has lost its data, and the site's owner has not restored the backup yet";
+
+const sentence = (reason: string): string => `the server is not saving this group: ${reason}`;
+
+/** @param explanation needed unless `reason` suits end users */
+export function notHosted(reason: string, explanation?: Explanation): HostingStatus {
+  const status = { isHosted: false, problem: sentence(reason) };
+  if (explanation === undefined) return status;
+  const { forUsers, ...facts } = explanation;
+  return { ...status, ...facts, userProblem: sentence(forUsers) };
+}
+
+export const replacedServer: HostingStatus = notHosted(
+  'it has lost its data or was replaced, and the group needs a recovery',
+  replaced,
+);
+
+function explain({ code, message }: Refusal): Explanation | undefined {
+  switch (code) {
+    case 'deleted':
+      return { forUsers: "the site's owner has deleted the group", loss: 'deleted' };
+    case 'one-group':
+      if (message.includes('expired')) return { forUsers: 'it has expired, and was replaced', loss: 'deleted' };
+      return { forUsers: 'you need an invite link' };
+    case 'no-group':
+      return lost;
+    case 'recovering':
+      if (message.includes('was replaced')) return replaced;
+      if (message.includes('has not restored')) return { ...lost, forUsers: notRestored };
+      if (!message.includes('is recovering the group')) return lost;
+      return { forUsers: 'it has lost its data, and is recovering the group from the newest copy' };
+    case 'invalid':
+      // Only a server with another key cannot open the request.
+      if (message.includes('not sealed for this server')) return replaced;
+      return { forUsers: 'it does not accept this group' };
+    case 'too-many-groups':
+      return { forUsers: 'it has no room for more groups' };
+    case 'full':
+      if (!message.includes('maxGroupBytes')) return { forUsers: 'it cannot store the group at the moment' };
+      return { forUsers: 'the group is too large, so remove some of its content' };
+    case 'read-only':
+      return { forUsers: 'a user with write access has to open it' };
+    case 'origin':
+      return { forUsers: refusals['origin-refused'] };
+    case 'token':
+      return { forUsers: refusals.unauthorized };
+    default:
+      if (!isRefusal(code)) return undefined;
+      return { forUsers: isDailyLimit(message) ? describeDailyLimit(code) : refusals[code] };
+  }
+}
+
+/** Returns the status after an error response to a registration. */
+export async function refusedBy(response: Response): Promise<HostingStatus> {
+  const { status } = response;
+  const { code, message } = Object(await response.json().catch(() => null)) as Partial<Record<string, unknown>>;
+  const general =
+    status === 404
+      ? 'it does not host groups at the moment (HTTP status 404)'
+      : `it responded with HTTP status ${status}`;
+  if (typeof message !== 'string') return notHosted(general);
+  const explanation = typeof code === 'string' ? explain({ code, message }) : undefined;
+  return notHosted(message.slice(0, maxMessageLength), explanation ?? { forUsers: general });
+}
