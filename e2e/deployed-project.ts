@@ -13,6 +13,8 @@ interface WranglerConfig {
   readonly assets: { readonly directory: string };
 }
 
+const operatorToken = 'the-token-of-this-test';
+
 export class DeployedProject {
   readonly address: string;
   readonly #project: CreatedProject;
@@ -111,8 +113,22 @@ export class DeployedProject {
     await this.#start();
   }
 
+  /** Deletes the Durable Object's storage. */
+  async loseStorage(): Promise<void> {
+    await this.stop();
+    rmSync(join(this.#site, '.wrangler/state'), { recursive: true });
+    await this.#start();
+  }
+
+  /** Deletes a group through the hosting Worker's operator route. */
+  async deleteGroup(id: string): Promise<void> {
+    const headers = { authorization: `Bearer ${operatorToken}` };
+    expect((await fetch(`${this.address}/signaling/groups/${id}`, { method: 'DELETE', headers })).status).toBe(204);
+  }
+
   async #start(): Promise<void> {
-    const args = ['--config', 'wrangler.json', '--port', new URL(this.address).port];
+    const secret = `FLOTILLA_OPERATOR_TOKEN:${operatorToken}`;
+    const args = ['--config', 'wrangler.json', '--port', new URL(this.address).port, '--var', secret];
     this.#wrangler = await startWrangler(this.#site, this.#project.env, args);
     const isReady = async (): Promise<boolean> =>
       (await fetch(`${this.address}/ice-servers`).catch(() => null))?.ok === true;

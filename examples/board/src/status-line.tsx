@@ -4,6 +4,7 @@ import { useConnection, usePendingInOtherTabs, useVersions } from 'flotilla/reac
 import { useHasUnsavedText } from './drafts.ts';
 import { useGroup, usePending } from './group.ts';
 import { ContinueWithout, JoinSharedBoard } from './recovery.tsx';
+import { ContinueFromHere, CopyToNewBoard } from './server-loss.tsx';
 import { useWaitingChanges } from './waiting-changes.tsx';
 
 const changes = (count: number) => `${count} unsaved ${count === 1 ? 'change' : 'changes'}`;
@@ -26,6 +27,7 @@ export function StatusLine({ reopen }: { reopen: () => void }) {
   const own = useConnection((status) => status.problem !== status.versionProblem && status.problem);
   const problem = [split && describe(split), own].filter(Boolean).join('; ');
   const missing = useConnection(({ cause }) => missingNames(cause));
+  const loss = useConnection(() => group.serverLoss);
   const pending = usePending().length;
   const { strandedCommands } = useVersions();
   const elsewhere = usePendingInOtherTabs() - strandedCommands;
@@ -51,7 +53,9 @@ export function StatusLine({ reopen }: { reopen: () => void }) {
       <p role="status">{sentence()}</p>
       {split?.isSurvivor && <button onClick={() => group.dismissSplit()}>Dismiss</button>}
       {split?.isSurvivor === false && <JoinSharedBoard reopen={reopen} />}
-      {missing && <ContinueWithout names={missing} reopen={reopen} />}
+      {missing && !loss && <ContinueWithout names={missing} reopen={reopen} />}
+      {loss === 'lost' && <ContinueFromHere reopen={reopen} />}
+      {loss === 'deleted' && <CopyToNewBoard />}
     </div>
   );
 }
