@@ -4,7 +4,7 @@
  * messages tell apart.
  */
 import { describeDailyLimit, isDailyLimit, isRefusal, refusals } from '../../group/cause-sentences.ts';
-import type { HostingStatus, ServerLoss } from '../../group/status.ts';
+import type { HostingStatus } from '../../group/status.ts';
 
 const maxMessageLength = 300;
 

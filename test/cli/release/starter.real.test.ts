@@ -19,6 +19,7 @@ import {
 vi.setConfig({ testTimeout: 900_000 });
 usePackedPackage();
 
+type Edit = readonly [text: string | RegExp, replacement: string];
 type Page = VirtualMember<Board, object, unknown>;
 
 class Starter extends ToolProject {
@@ -34,7 +35,7 @@ class Starter extends ToolProject {
     return project;
   }
 
-  change(...edits: readonly (readonly [string | RegExp, string])[]): void {
+  change(...edits: readonly Edit[]): void {
     for (const [text, replacement] of edits) this.edit('src/board.ts', text, replacement);
   }
 
@@ -73,7 +74,7 @@ async function deployEightReleases(hasAccessControl: boolean): Promise<readonly 
   const project = await Starter.create();
   if (hasAccessControl) project.change(["name: 'board',", "name: 'board', may: 'editor',"]);
   const builds = [await project.deploy()];
-  const deploy = async (...edits: Parameters<Starter['change']>): Promise<void> => {
+  const deploy = async (...edits: readonly Edit[]): Promise<void> => {
     project.change(...edits);
     builds.push(await project.deploy());
   };
