@@ -191,7 +191,7 @@ export function groupStatus(
     link: { connected: idsOf(others.filter(({ connected }) => connected)), missing: idsOf(missing) },
     quorum: { ...quorum, missing: missingVoters },
     ...(cause && { cause }),
-    noLeader: cause ? (cause.kind === 'not-hosted' && serverProblem) || describeCause(cause, now) : null,
+    noLeader: cause?.kind === 'not-hosted' ? (serverProblem ?? null) : cause ? describeCause(cause, now) : null,
     conflicts,
     ...(unusedInvite && { unusedInvite }),
     ...(server && { server: serverStatus(server, server.isHosted && canServerContinueAlone(member)) }),
