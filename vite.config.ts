@@ -78,7 +78,10 @@ const config: ViteUserConfig = defineConfig({
     sequence: shuffleSeed === undefined ? {} : { sequencer: shuffledFiles(shuffleSeed) },
     // Many tests provoke warnings. They are printed only if the test fails.
     silent: 'passed-only',
-    tags: [{ name: 'mutant', description: 'Tests a checker with an injected bug, at a pinned seed.' }],
+    tags: [
+      { name: 'mutant', description: 'Tests a checker with an injected bug, at a pinned seed.' },
+      { name: 'full', description: 'A slow test that the gate leaves to the full tier.' },
+    ],
     setupFiles: ['test/setup.ts'],
     globalSetup: ['test/compiled-command.ts'],
     // Files share a process, which has loaded and compiled the library once. Those of `calls` have one each: they
@@ -97,7 +100,17 @@ const config: ViteUserConfig = defineConfig({
       },
       { extends: true, test: { ...rootWorkers, name: 'page', include: ['test/calls/**/*.test.ts'], experimental } },
       // Slow tests that do not depend on real time, and are therefore never retried.
-      { extends: true, test: { ...rootWorkers, name: 'long', include: ['test/**/*.long.test.ts'], isolate: false } },
+      {
+        extends: true,
+        test: {
+          ...rootWorkers,
+          name: 'long',
+          include: ['test/**/*.long.test.ts'],
+          isolate: false,
+          // Some need 20 s of a core, and may get only a fraction of one.
+          testTimeout: 300_000,
+        },
+      },
       // Slow tests on real processes, sockets and services.
       {
         extends: true,

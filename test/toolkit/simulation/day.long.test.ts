@@ -6,19 +6,15 @@ import { drawDay } from '../../../toolkit/simulation/day.ts';
 import { runPlan } from '../../../toolkit/simulation/run.ts';
 import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
 
-it(
-  'no invariant is violated in a simulated hour in which dozens of users join, sleep, leave and crash',
-  { timeout: 60_000 },
-  () => {
-    const plan = drawDay(4, { hours: 1 });
-    const report = runPlan(plan);
-    expect(report.violation).toBeNull();
-    expect(new Set(plan.presenceChanges?.map(({ presence }) => presence)).size).toBeGreaterThan(3);
-    expect(new Set(plan.presenceChanges?.map(({ user }) => user)).size).toBeGreaterThan(24);
-    expect(report.leaderChanges).toBeGreaterThan(3);
-    expect(report.acknowledged).toBeGreaterThan(100);
-  },
-);
+it('no invariant is violated in a simulated hour in which dozens of users join, sleep, leave and crash', () => {
+  const plan = drawDay(4, { hours: 1 });
+  const report = runPlan(plan);
+  expect(report.violation).toBeNull();
+  expect(new Set(plan.presenceChanges?.map(({ presence }) => presence)).size).toBeGreaterThan(3);
+  expect(new Set(plan.presenceChanges?.map(({ user }) => user)).size).toBeGreaterThan(24);
+  expect(report.leaderChanges).toBeGreaterThan(3);
+  expect(report.acknowledged).toBeGreaterThan(100);
+});
 
 it('invariant L9 catches a group that commits nothing although a majority is online', () => {
   const [a, b, c] = ['a', 'b', 'c'].map((name) => nodeId(name)) as [
