@@ -1,5 +1,13 @@
-/**
- * Returns how many random cases a test should run: a quarter of `all` by default, to keep local runs fast, or all of
- * them with `CASES=all`, which `.ci/run full` sets.
- */
-export const cases = (all: number): number => (process.env.CASES === 'all' ? all : Math.ceil(all / 4));
+/** Shortens slow tests for local runs and the gate. `.ci/run full` sets `CASES=all`, and runs every tag. */
+import type { TestOptions } from 'vitest';
+
+const runsAll = process.env.CASES === 'all';
+
+/** Returns how many random cases a test should run: a quarter of `all`, or all of them with `CASES=all`. */
+export const cases = (all: number): number => (runsAll ? all : Math.ceil(all / 4));
+
+/** Returns the rows of a slow table that a test should run: every fourth from the first, or all with `CASES=all`. */
+export const someOf = <Row>(rows: readonly Row[]): Row[] => rows.filter((_, i) => runsAll || i % 4 === 0);
+
+/** The options of a slow test that the gate leaves to the full tier. */
+export const fullTier: TestOptions = { tags: ['full'] };

@@ -1,4 +1,8 @@
-/** Runs every scripted solution and near miss of each task. */
+/**
+ * Runs every scripted solution and near miss of each task.
+ *
+ * @module-tag full
+ */
 import { describe, expect, it } from 'vitest';
 import { tasks } from '../../demo/tasks/all.ts';
 import { Student, ways } from './task-ways.ts';

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { joinByInvite } from '../../src/host/public-api.ts';
 import { statelessMachine } from '../../src/machine/stateless-machine.ts';
+import { fullTier } from '../cases.ts';
 import { type List, list, signalingUrl, Tabs } from './tabs.ts';
 
 const timeout = 120_000;
@@ -34,7 +35,7 @@ test(
   },
 );
 
-test('34 simultaneous visitors of a group with a log-only member get its current state', { timeout }, async () => {
+test('34 simultaneous visitors of a group with a log-only member get its current state', fullTier, async () => {
   const { tabs, first, join } = await createGroup();
   for (const command of ['a', 'b']) await tabs.outcome(first.propose(command));
   const server = await tabs.opened(tabs.open(1).join(statelessMachine, first.invite));

@@ -5,6 +5,7 @@ import type { Group } from '../../src/group/group.ts';
 import { memberOptions, type OpeningOptions } from '../../src/host/opening-options.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { RecordStorage } from '../../src/storage/record-storage.ts';
+import { fullTier, someOf } from '../cases.ts';
 import { Browsers } from '../features/access-control/browsers.ts';
 import { LedgerHost, numbered } from '../features/persistent-machine/members.ts';
 import { signalingUrl, Tabs } from './tabs.ts';
@@ -54,7 +55,7 @@ test('K16 after 200 visitors, a newcomer downloads under 100 kB', { timeout }, a
   expect(await firstOf(founder)).toMatchObject({ result: 1 });
 });
 
-test('K16 a newcomer gets the users of a group with access control from the snapshot', { timeout }, async () => {
+test('K16 a newcomer gets the users of a group with access control from the snapshot', fullTier, async () => {
   const { founder, enter } = await visited(90, { isSigned: true });
   const { group } = await enter();
   expect(group.metrics().counters.snapshotsInstalled).toBe(1);
@@ -63,12 +64,14 @@ test('K16 a newcomer gets the users of a group with access control from the snap
 
 const { snapshotsForNewcomers } = memberOptions(forNewcomers, 'full', true);
 
-test.each<[string, number, Visits]>([
-  ['the default options', 70, { given: {} }],
-  ['few visitors', 40, {}],
-  ['a log of mostly commands', 70, { command: 'x'.repeat(2000) }],
-  ['the setting for a server', 70, { given: { settings: { snapshotsForNewcomers } } }],
-])('K16 with %s, a newcomer gets every command', { timeout }, async (_, visitors, visits) => {
+test.each<[string, number, Visits]>(
+  someOf([
+    ['the default options', 70, { given: {} }],
+    ['few visitors', 40, {}],
+    ['a log of mostly commands', 70, { command: 'x'.repeat(2000) }],
+    ['the setting for a server', 70, { given: { settings: { snapshotsForNewcomers } } }],
+  ]),
+)('K16 with %s, a newcomer gets every command', { timeout }, async (_, visitors, visits) => {
   const { browsers, founder, enter } = await visited(visitors, visits);
   await browsers.outcome(founder.snapshot());
   expect(await firstOf((await enter()).group)).toMatchObject({ result: 1 });

@@ -3,7 +3,7 @@ import { assert, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
 import { type ApplyContext, defineMachine } from '../../src/index.ts';
 import { openCluster } from '../../toolkit/testing/index.ts';
-import { cases } from '../cases.ts';
+import { cases, someOf } from '../cases.ts';
 import { intruder, signalingUrl, Tabs } from './tabs.ts';
 
 /** Each command returns the group time since the previous one. */
@@ -34,11 +34,13 @@ async function start(machine: typeof plain, members: number, tabs = 1, seed = 1)
   return { cluster, first, lag };
 }
 
-describe.each([
-  ['without `due`', plain],
-  ['with `due`', scheduled],
-  ['with `due` and `may`', defineMachine({ ...rules, due, may: 'editor' })],
-])('C18 %s', (_, machine) => {
+describe.each(
+  someOf([
+    ['without `due`', plain],
+    ['with `due`', scheduled],
+    ['with `due` and `may`', defineMachine({ ...rules, due, may: 'editor' })],
+  ]),
+)('C18 %s', (_, machine) => {
   test.each([1, 3])('reloads of all %d browsers lose no time', async (members) => {
     const { cluster, lag } = await start(machine, members);
     for (const ms of [20_000, 700, 700, 11_000]) {

@@ -1,5 +1,6 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { pathsBelow } from '../../scripts/shared/paths-below.ts';
 
 const script = readFileSync('.ci/run', 'utf8');
 const [fullTier = ''] = /^run_part\(\).*?^\}/ms.exec(script) ?? [];
@@ -23,4 +24,18 @@ test.each([
   const projects = [...readFileSync(config, 'utf8').matchAll(/\bname: '(\w+)',\s+(?:include|grep)/g)];
   expect(projects).not.toEqual([]);
   expect(new Set(started)).toEqual(new Set(projects.map(([, name]) => name)));
+});
+
+test('the full tier runs the tags and the cases that the gate omits', () => {
+  const filters = [...fullTier.matchAll(/--tagsFilter ('.*?'|\S+)/g)].map(([, filter]) => filter);
+  expect(filters).toEqual(["'!mutant'"]);
+  expect(script).toMatch(/^run_full\(\) \{\n +export CASES=all\b/m);
+
+  // `npm run mutants` finds a test file by its seeds.
+  expect(fullTier).toContain('step npm run mutants\n');
+  const withMutants = pathsBelow('test')
+    .filter((path) => path.endsWith('.test.ts'))
+    .filter((path) => /^import .*\bmutantTest\b/m.test(readFileSync(`test/${path}`, 'utf8')));
+  expect(withMutants).not.toEqual([]);
+  expect(withMutants.filter((path) => !existsSync(`test/${path.replace(/test\.ts$/, 'seeds.json')}`))).toEqual([]);
 });

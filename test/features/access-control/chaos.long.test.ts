@@ -1,5 +1,6 @@
 /** More seeds of the randomized scenario in `chaos-scenario.ts`, including forced recoveries by removed owners. */
 import { expect, test } from 'vitest';
+import { cases } from '../../cases.ts';
 import { accessControlMutants } from '../../server-simulation/mutants/host-mutants.ts';
 import { failureOf, firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
 import { play, search } from './chaos-scenario.ts';
@@ -7,7 +8,7 @@ import { play, search } from './chaos-scenario.ts';
 test(
   'P9 P10 P11 P12 P13 P14 in random scenarios, current members converge and outsiders learn nothing',
   { timeout: 240_000 },
-  () => search(2, 16),
+  () => search(2, cases(16)),
 );
 
 const seeds = new PinnedSeeds(import.meta.url);

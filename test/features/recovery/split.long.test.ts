@@ -6,7 +6,7 @@ import type { Generation } from '../../../src/identity/group-generation.ts';
 import type { GroupId } from '../../../src/ids.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
-import { cases } from '../../cases.ts';
+import { cases, someOf } from '../../cases.ts';
 import { hostId, type list } from '../../host/tabs.ts';
 import { cloneDisk } from './copies.ts';
 import { splitInTwo, SplitWorld, type User } from './split-world.ts';
@@ -40,7 +40,7 @@ describe('the survivor', () => {
   });
 });
 
-describe.each(platforms)('a split (%s)', (platform) => {
+describe.each(someOf(platforms))('a split (%s)', (platform) => {
   test('M24 lasts across reloads without the other side, and no side yields by itself', async () => {
     const { tabs, survivor, other } = await splitInTwo({ platform });
     await tabs.pass(120_000);

@@ -3,6 +3,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
 import { earlierCommands } from '../../../toolkit/devtools/earlier-commands.ts';
 import { openCluster, type VirtualCluster, type VirtualMember } from '../../../toolkit/testing/index.ts';
+import { someOf } from '../../cases.ts';
 import { fork, type ListMachine, plain, release } from './lists.ts';
 
 type Cluster = VirtualCluster<string[], string, string>;
@@ -39,7 +40,7 @@ const setups = [
   { server: true, may: 'editor' },
 ] as const;
 
-describe.each(setups)('with a server: $server, and `may`: $may', ({ server, may }) => {
+describe.each(someOf(setups))('with a server: $server, and `may`: $may', ({ server, may }) => {
   const { root, a, b, merged } = fork(may && { may });
 
   test.each([false, true])(

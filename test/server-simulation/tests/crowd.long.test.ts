@@ -1,5 +1,6 @@
 /** What commands, arrivals and idleness cost a page, counted in virtual time with the real mesh. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { fullTier } from '../../cases.ts';
 import { commandIntervalMs } from './crowd/counts.ts';
 import { Crowd } from './crowd/crowd.ts';
 import type { PageView } from './crowd/simulated-crowd.ts';
@@ -61,7 +62,7 @@ test('D19 the digest of a sole voter costs no synced write', { timeout }, async 
   expect(total.syncedWrites).toBe(1);
 });
 
-test('N7 among 60 browsers, an arrival costs under 1 MB, and idleness 20 messages', { timeout }, async () => {
+test('N7 among 60 browsers, an arrival costs under 1 MB, and idleness 20 messages', fullTier, async () => {
   await crowd.begin();
   await crowd.grow(59);
   await crowd.sleep(5000);
@@ -94,7 +95,7 @@ describe('N8 on a server', () => {
     expect(pages.map(({ presence }) => presence.length)).toEqual(pages.map(() => pages.length - 1));
   }
 
-  test('a page keeps 20 links and one to the voter, and all while the server is away', { timeout }, async () => {
+  test('a page keeps 20 links and one to the voter, and all while the server is away', fullTier, async () => {
     await crowd.begin({ server: {}, hasPresence: true });
     await crowd.grow(22);
     await crowd.sleep(5000);
@@ -128,7 +129,7 @@ describe('N8 on a server', () => {
     expect(await mostLinks()).toBe(21);
   });
 
-  test('Z1 the room hibernates with its presence, and wakes for a change or a departure', { timeout }, async () => {
+  test('Z1 the room hibernates with its presence, and wakes for a change or a departure', fullTier, async () => {
     await crowd.begin({ server: { hibernateAfterMs: 5000 }, hasPresence: true });
     await crowd.grow(size);
     const expectHibernation = async (afterMs: number): Promise<void> => {

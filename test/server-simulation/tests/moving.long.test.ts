@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { afterAll, describe, expect, test } from 'vitest';
 import { bundleServerWorker } from '../../../scripts/simulate-server/bundle.ts';
+import { someOf } from '../../cases.ts';
 import type { Move } from './moving-worker.ts';
 
 const bundle = await bundleServerWorker(null, new URL('./moving-worker.ts', import.meta.url));
@@ -12,12 +13,14 @@ afterAll(async () => {
   bundle.remove();
 });
 
-describe.each<Pick<Move, 'by' | 'hasAccessControl' | 'company'>>([
-  { by: 'link', hasAccessControl: false },
-  { by: 'link', hasAccessControl: true },
-  { by: 'name', hasAccessControl: false, company: 2 },
-  { by: 'name', hasAccessControl: true },
-])('a group with %j', (kind) => {
+describe.each<Pick<Move, 'by' | 'hasAccessControl' | 'company'>>(
+  someOf([
+    { by: 'link', hasAccessControl: false },
+    { by: 'link', hasAccessControl: true },
+    { by: 'name', hasAccessControl: false, company: 2 },
+    { by: 'name', hasAccessControl: true },
+  ]),
+)('a group with %j', (kind) => {
   test.each<Pick<Move, 'from' | 'to' | 'remedy'>>([
     { from: 'signaling', to: 'server' },
     { from: 'server', to: 'server' },

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { afterAll, expect, test } from 'vitest';
 import { bundleServerWorker } from '../../../scripts/simulate-server/bundle.ts';
+import { someOf } from '../../cases.ts';
 import type { StorageRun } from './server-storage-worker.ts';
 
 const bundle = await bundleServerWorker(null, new URL('./server-storage-worker.ts', import.meta.url));
@@ -48,17 +49,19 @@ test.each([{}, { processes: 2 }])('K13 hosts a changing state of 70 percent of t
 );
 
 // With the larger limit, the server falls behind the leader's log.
-test.each<Partial<StorageRun>>([
-  { plan: small, hasAccessControl: true },
-  { plan: { ...small, processes: 2 } },
-  { plan: { maxGroupBytes: 2e6 } },
-])('K13 warns, stops storing a growing state, and resumes when it shrinks: %j', slow, (run) =>
+test.each<Partial<StorageRun>>(
+  someOf([
+    { plan: small, hasAccessControl: true },
+    { plan: { ...small, processes: 2 } },
+    { plan: { maxGroupBytes: 2e6 } },
+  ]),
+)('K13 warns, stops storing a growing state, and resumes when it shrinks: %j', slow, (run) =>
   play({ ...run, script: 'shrink' }),
 );
 
 test('K13 hands a group over whose pages supply no snapshot', slow, () => play({ script: 'noSnapshots', plan: small }));
 
-test.each([{}, { processes: 2 }, { hibernateAfterMs: 200 }])(
+test.each(someOf([{}, { processes: 2 }, { hibernateAfterMs: 200 }]))(
   'K14 short requests alone keep the log short: %o',
   slow,
   (plan) => play({ script: 'workers', plan: { ...plan, compaction: { entries: 10, trailingEntries: 2 } } }),

@@ -19,7 +19,7 @@ import { scenarios } from '../scenarios/scenarios.ts';
 import { secondCopyScenarios } from '../scenarios/second-copy-scenarios.ts';
 import { splitScenarios } from '../scenarios/split-scenarios.ts';
 import { upgradeScenarios } from '../scenarios/upgrade-scenarios.ts';
-import { cases } from '../../cases.ts';
+import { cases, fullTier, someOf } from '../../cases.ts';
 import { startSimulationWorker } from './simulation-worker.ts';
 
 const worker = await startSimulationWorker();
@@ -39,7 +39,7 @@ test.each(Object.keys(scenarios))('a rolled-back data directory loses no write s
 );
 
 // These seeds have accounts, access control, and neither. Without any backup, an account cannot sign in again.
-test.each(Object.keys(secondCopyScenarios))(
+test.each(someOf(Object.keys(secondCopyScenarios)))(
   'W9 a server keeps or reports a write with one other copy if %s',
   slow,
   (scenario) =>
@@ -66,9 +66,11 @@ test.each(Object.keys(splitScenarios))('%s', slow, (scenario) =>
 
 // These seeds have access control by invite and by room name, and no access control. Only in the last can a newcomer
 // register a group.
-test.each(Object.keys(expiryScenarios))('%s', slow, (scenario) =>
-  expectNoViolation(scenario, scenario.includes('newcomer') ? [72] : [17, 32, 72]),
-);
+for (const scenario of Object.keys(expiryScenarios)) {
+  // Each of these two takes as long as twenty other scenarios.
+  const options = /the start of (the|its) log/.test(scenario) ? fullTier : slow;
+  test(scenario, options, () => expectNoViolation(scenario, scenario.includes('newcomer') ? [72] : [17, 32, 72]));
+}
 
 test.each(Object.keys(accountScenarios))('%s', slow, (scenario) =>
   expectNoViolation(scenario, [4_100_000_001, 4_280_000_620]),

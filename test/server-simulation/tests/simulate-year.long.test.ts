@@ -2,6 +2,8 @@
  * Tests the multi-week simulation of `npm run simulate`, and that it detects host rules that are disabled one at a
  * time. Mutants of the cloned-store rules that need fewer users are in
  * `test/features/recovery/copies-chaos.long.test.ts`.
+ *
+ * @module-tag full
  */
 import { afterAll, expect, test } from 'vitest';
 import type { RunResult } from '../report.ts';

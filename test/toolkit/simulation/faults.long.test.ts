@@ -1,6 +1,8 @@
 /**
  * Tests each kind of fault in isolation, at one seed that injects it. `npm run simulate` covers the kinds in
  * combination.
+ *
+ * @module-tag full
  */
 import { expect, test } from 'vitest';
 import { allFaultKinds, type FaultKind, rolesOf } from '../../../toolkit/simulation/faults/fault-kinds.ts';

@@ -1,5 +1,7 @@
 /**
  * Tests that `searchHarm` finds a replayable run in which a disabled safety rule causes a lost write or a stale read.
+ *
+ * @module-tag full
  */
 import { expect, test } from 'vitest';
 import { searchHarm } from '../../../toolkit/simulation/run-search.ts';

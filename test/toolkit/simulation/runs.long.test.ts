@@ -1,4 +1,8 @@
-/** Tests complete simulation runs: determinism, detection of violations, and shrinking of failing plans. */
+/**
+ * Tests complete simulation runs: determinism, detection of violations, and shrinking of failing plans.
+ *
+ * @module-tag full
+ */
 import { describe, expect, it } from 'vitest';
 import { Raft, type RaftInit } from '../../../src/core/raft.ts';
 import {

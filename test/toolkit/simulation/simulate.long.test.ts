@@ -1,4 +1,8 @@
-/** The example of docs/internals/simulation.md: a machine with a planted bug, and the corrected one. */
+/**
+ * The example of docs/internals/simulation.md: a machine with a planted bug, and the corrected one.
+ *
+ * @module-tag full
+ */
 import { describe, expect, it } from 'vitest';
 import { defineMachine, type MachineDefinition, simulate, type SimulateOptions } from 'flotilla/simulation';
 

@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { defineMachine } from '../../../src/index.ts';
 import { checkMachineHistory, type CommandSource, openCluster, runChaos } from '../../../toolkit/testing/index.ts';
+import { someOf } from '../../cases.ts';
 import { EarlyCommits } from '../../early-commits.ts';
 import { list } from '../../host/tabs.ts';
 
@@ -12,13 +13,15 @@ const machine = defineMachine({
 });
 const chaos = { machine, command: ({ id }: CommandSource<number>) => id, durationMs: 20_000, print: () => undefined };
 
-test.each([
-  { members: 2, seed: 1 },
-  { members: 3, seed: 2 },
-  { members: 4, seed: 3 },
-  { members: 6, tabs: 2, seed: 4 },
-  { members: 3, server: true, seed: 5 },
-])('the history is linearizable, and its log has no gap: %o', async (options) => {
+test.each(
+  someOf([
+    { members: 2, seed: 1 },
+    { members: 3, seed: 2 },
+    { members: 4, seed: 3 },
+    { members: 6, tabs: 2, seed: 4 },
+    { members: 3, server: true, seed: 5 },
+  ]),
+)('the history is linearizable, and its log has no gap: %o', async (options) => {
   const early = new EarlyCommits();
   const group = await openCluster({ ...options, machine, earlyCommit: true, trace: early.observe });
   onTestFinished(() => group.close());

@@ -6,6 +6,7 @@ import { Sessions } from '../../../src/machine/sessions.ts';
 import { CommandHistory } from '../../../src/member/commands/command-history.ts';
 import { Reads } from '../../../src/member/reads.ts';
 import { checkMachineHistory, type CommandSource, openCluster, runChaos } from '../../../toolkit/testing/index.ts';
+import { fullTier } from '../../cases.ts';
 
 vi.mock('flotilla', () => import('../../../src/index.ts'));
 
@@ -35,7 +36,7 @@ const chaos = { ...run, machine: bank, command };
 
 afterEach(() => vi.restoreAllMocks());
 
-describe('a correct group', () => {
+describe('a correct group', fullTier, () => {
   test.each([1, 2, 3])('is linearizable, with tables, rejections and earlier commands: seed %i', async (seed) => {
     const group = await openCluster({ machine: bank, members: 5, seed });
     await group.members[0]?.propose({ account: 'account 0', amount: 5 });
@@ -133,7 +134,7 @@ describe('a correct group', () => {
   });
 });
 
-describe('a planted fault', () => {
+describe('a planted fault', fullTier, () => {
   async function verdictFor(group: Awaited<ReturnType<typeof openBank>>, options = {}) {
     return checkMachineHistory((await runChaos(group, { ...chaos, ...options })).history);
   }

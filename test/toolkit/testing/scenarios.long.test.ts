@@ -7,6 +7,7 @@ import type { Pace, RegisterCluster } from '../../../toolkit/testing/cluster-cli
 import { runChaos } from '../../../toolkit/testing/chaos.ts';
 import { runScenario, scenarios } from '../../../toolkit/testing/scenarios.ts';
 import { openCluster } from '../../../toolkit/testing/virtual/virtual-cluster.ts';
+import { fullTier, someOf } from '../../cases.ts';
 
 /** Keeps logs short, so that a new member has to catch up from a snapshot. */
 const shortLogs = { snapshots: { entries: 5, bytes: 1_000_000 }, raft: { trailingEntries: 5 } };
@@ -20,7 +21,8 @@ async function open(
   return { cluster, pace };
 }
 
-test.each(scenarios.map((scenario) => [`${scenario.fault} while ${scenario.activity}`, scenario] as const))(
+// There are five activities, so every fourth scenario still has each fault and each activity.
+test.each(someOf(scenarios).map((scenario) => [`${scenario.fault} while ${scenario.activity}`, scenario] as const))(
   '%s: the group recovers, and its history is linearizable',
   async (_, scenario) => {
     const { cluster, pace } = await open(1, 3);
@@ -29,17 +31,21 @@ test.each(scenarios.map((scenario) => [`${scenario.fault} while ${scenario.activ
   },
 );
 
-test('runChaos prints its seed, injects random faults, and ends with all members open and a linearizable history', async () => {
-  const { cluster, pace } = await open(2, 5);
-  const printed: string[] = [];
-  const options = { seed: 5, durationMs: 60_000, pace, print: (line: string) => printed.push(line) };
-  const { faults, operations, history } = await runChaos(cluster, options);
-  expect(printed).toEqual(['nemesis: seed 5']);
-  expect(new Set(faults).size).toBeGreaterThan(3);
-  expect(operations).toBeGreaterThan(100);
-  expect(checkLinearizable(keyValueModel, history).verdict).toBe('linearizable');
-  expect(cluster.members.every(({ isOpen }) => isOpen)).toBe(true);
-});
+test(
+  'runChaos prints its seed, injects random faults, and ends with all members open and a linearizable history',
+  fullTier,
+  async () => {
+    const { cluster, pace } = await open(2, 5);
+    const printed: string[] = [];
+    const options = { seed: 5, durationMs: 60_000, pace, print: (line: string) => printed.push(line) };
+    const { faults, operations, history } = await runChaos(cluster, options);
+    expect(printed).toEqual(['nemesis: seed 5']);
+    expect(new Set(faults).size).toBeGreaterThan(3);
+    expect(operations).toBeGreaterThan(100);
+    expect(checkLinearizable(keyValueModel, history).verdict).toBe('linearizable');
+    expect(cluster.members.every(({ isOpen }) => isOpen)).toBe(true);
+  },
+);
 
 test('runChaos fails if the run was too short to inject any fault', async () => {
   const { cluster, pace } = await open(3, 3);

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { registers } from '../../../toolkit/simulation/clients/register-machine.ts';
 import { playTurnover } from '../../../toolkit/testing/turnover.ts';
 import { openCluster } from '../../../toolkit/testing/virtual/virtual-cluster.ts';
+import { fullTier } from '../../cases.ts';
 
 test('writes continue and none is lost while members close in random order, down to one, and reopen', async () => {
   const cluster = await openCluster({ machine: registers, members: 2 });
@@ -16,7 +17,7 @@ test('writes continue and none is lost while members close in random order, down
   expect(report.longestPauseMs).toBeLessThan(500);
 });
 
-test('the 33rd and 34th tabs to join a group can read and write', async () => {
+test('the 33rd and 34th tabs to join a group can read and write', fullTier, async () => {
   const cluster = await openCluster({ machine: registers, members: 2 });
   const [creator] = cluster.members;
   await creator?.propose({ id: 1, key: 'x', input: { operation: 'put', value: 'seen' } });

@@ -1,4 +1,8 @@
-/** Tests the checker of invariant L7: a group must not send more messages than necessary, under load or when idle. */
+/**
+ * Tests the checker of invariant L7: a group must not send more messages than necessary, under load or when idle.
+ *
+ * @module-tag full
+ */
 import { describe, expect, it } from 'vitest';
 import type { Ready } from '../../../../src/core/effects.ts';
 import { Raft } from '../../../../src/core/raft.ts';
