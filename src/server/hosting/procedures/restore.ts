@@ -16,11 +16,11 @@ import { type Generation, relationOf } from '../../../identity/group-generation.
 import { noKeys } from '../../../identity/stored-keys.ts';
 import type { GroupId } from '../../../ids.ts';
 import { statelessMachine } from '../../../machine/stateless-machine.ts';
-import type { GroupRecord } from '../../../storage/database.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 import { type Backup, replaceMember } from '../../../features/recovery/new-generation.ts';
 import { newMemberId, storeNewMember } from '../../../storage/new-member.ts';
-import { BackupFolder, inWriteOrder, type Manifest, openStoreFile } from '../backup/backup-folder.ts';
+import { BackupFolder, type Manifest } from '../backup/backup-folder.ts';
+import { type FolderContent, openBackup, type OpenedBackup, readGroup } from '../backup/folder-content.ts';
 import { isLoadable, withLogOf } from '../recovery/damaged-copy.ts';
 import { latestOf } from '../catalog/checkpoint.ts';
 import {
@@ -36,7 +36,7 @@ import { reopenNote, startGeneration } from './recovery.ts';
 import { backedUpServerKey } from '../catalog/server-keys.ts';
 import type { ServerDeps } from '../groups/server-deps.ts';
 import { messageOf } from '../catalog/server-settings.ts';
-import { lastIndexOf, readFile, readStore, replay } from '../recovery/store-replay.ts';
+import { lastIndexOf, readStore, replay } from '../recovery/store-replay.ts';
 import { isMoreUpToDate, withoutOverwrittenTail } from '../recovery/uncommitted-tail.ts';
 
 export interface RestoreResult {
@@ -63,42 +63,6 @@ export function describeRestore(outcomes: readonly FolderOutcome[]): RestoreResu
     'Each restored group accepts writes a few seconds after its next visit, with what the connected browsers have added',
   ];
   return { report: lines.join('\n'), isComplete: sum('failed') === 0 };
-}
-
-interface OpenedBackup extends Backup {
-  readonly record: GroupRecord;
-}
-
-async function openBackup({ files }: Pick<BackupFolder, 'files'>, path: string): Promise<OpenedBackup> {
-  const file = await openStoreFile(files, path);
-  return { ...(await readFile(file)), record: file.record };
-}
-
-/** The contents of a backup folder for one group. */
-interface FolderContent {
-  readonly manifest: Manifest | null;
-  /** The most advanced store that is intact. */
-  readonly newest: OpenedBackup | null;
-  /** Files that were skipped, and why. */
-  readonly problems: readonly string[];
-}
-
-async function readGroup(folder: BackupFolder, group: GroupId, stores: readonly string[]): Promise<FolderContent> {
-  const problems: string[] = [];
-  const manifest = await folder.intactManifest(group, (problem) => problems.push(problem));
-  let newest: OpenedBackup | null = null;
-  // Compare the backups by content, because the dates in their names may be wrong.
-  for (const name of inWriteOrder(stores, manifest).toReversed()) {
-    try {
-      const backup = await openBackup(folder, folder.pathOf(name));
-      if (backup.record.group !== group || backup.record.access !== (manifest ?? backup.record).access) {
-        problems.push(`skipped ${name}: it belongs to another group`);
-      } else if (newest === null || isMoreUpToDate(backup, newest)) newest = backup;
-    } catch (error) {
-      problems.push(`skipped ${name}: ${messageOf(error)}`);
-    }
-  }
-  return { manifest, newest, problems };
 }
 
 /** Returns whether the database has a record of the group, even an unreadable one. A failed read proves nothing. */
@@ -170,7 +134,7 @@ export async function checkBackupFolder(folder: BackupFolder): Promise<void> {
 
 /** Restores the groups of a backup folder that the server lacks. */
 export async function restoreFolder(deps: ServerDeps, folder: BackupFolder): Promise<FolderOutcome> {
-  const { groups, index, key, settings } = deps;
+  const { index, key, settings } = deps;
   await checkBackupFolder(folder);
   const theirs = await backedUpServerKey(folder.files, folder.path);
   if (theirs !== null && theirs.publicKey !== key.publicKey) {
@@ -185,22 +149,12 @@ export async function restoreFolder(deps: ServerDeps, folder: BackupFolder): Pro
     const entry = await index.entry(id);
     const manifest = await folder.intactManifest(id, () => undefined);
     if (entry === null) manifests.set(id, manifest);
-    if (index.tombstones.has(id) || (manifest?.isDeleted === true && entry === null)) return 'deleted';
-    if (await hasCompleteCopy(deps, id)) {
-      await index.update(id, { restore: undefined });
-      return 'present';
-    }
-    const content = await readGroup(folder, id, stores);
-    lines.push(...content.problems.map((problem) => `group ${id}: ${problem}`));
-    await groups.whileUnloaded(id, async () => {
-      if (!index.tombstones.has(id)) await importGroup(deps, id, content.newest, content);
+    if (manifest?.isDeleted === true && entry === null) return 'deleted';
+    return restoreUnlessPresent(deps, id, async () => {
+      const content = await readGroup(folder, id, stores);
+      lines.push(...content.problems.map((problem) => `group ${id}: ${problem}`));
+      return content;
     });
-    if (index.tombstones.has(id)) return 'deleted';
-    if (content.newest !== null) return 'restored';
-    throw new RaftError(
-      'STORAGE_CORRUPT',
-      'it has no intact backup; the group resumes when a browser that has its data connects',
-    );
   };
   for (const [id, stores] of await folder.groups()) {
     const outcome = await restoreGroup(id, stores).catch((error: unknown) => {
@@ -211,6 +165,34 @@ export async function restoreFolder(deps: ServerDeps, folder: BackupFolder): Pro
   }
   await adoptManifests(index, settings.name ?? '', manifests);
   return { notes: lines, counts };
+}
+
+/**
+ * Restores one group of a backup folder, unless it is deleted or the server has a complete copy. Never rolls back.
+ * @param read called only if the backup is needed
+ * @throws RaftError STORAGE_CORRUPT if the folder has no intact store; INVALID_ARGUMENT, STORAGE_FAILED
+ */
+export async function restoreUnlessPresent(
+  deps: ServerDeps,
+  id: GroupId,
+  read: () => Promise<FolderContent>,
+): Promise<'restored' | 'present' | 'deleted'> {
+  const { groups, index } = deps;
+  if (index.tombstones.has(id)) return 'deleted';
+  if (await hasCompleteCopy(deps, id)) {
+    await index.update(id, { restore: undefined });
+    return 'present';
+  }
+  const content = await read();
+  await groups.whileUnloaded(id, async () => {
+    if (!index.tombstones.has(id)) await importGroup(deps, id, content.newest, content);
+  });
+  if (index.tombstones.has(id)) return 'deleted';
+  if (content.newest !== null) return 'restored';
+  throw new RaftError(
+    'STORAGE_CORRUPT',
+    'it has no intact backup; the group resumes when a browser that has its data connects',
+  );
 }
 
 async function restoreFile(deps: ServerDeps, path: string): Promise<string> {
