@@ -16,7 +16,7 @@ import {
   relationOf,
   sharedLength,
 } from '../../identity/group-generation.ts';
-import { hostSigner } from '../../identity/host-keys.ts';
+import { type HostIdentity, hostSigner } from '../../identity/host-keys.ts';
 import { serverKeyOf } from '../../identity/invite.ts';
 import { signGeneration } from '../../identity/recovery-proof.ts';
 import type { GroupId, RandomBytes } from '../../ids.ts';
@@ -48,6 +48,8 @@ export interface GenerationSource extends Backup {
   readonly banned?: readonly string[];
   /** The recoveries to add, in order. By default, one without commands. */
   readonly steps?: readonly RecoveryStep[];
+  /** The host that signs the recoveries. Defaults to this one. */
+  readonly signer?: HostIdentity | undefined;
 }
 
 /**
@@ -76,7 +78,7 @@ export async function forceNewGeneration(
     for (const step of backup?.steps ?? [{ id: newGroupId(random) }]) {
       const recovery = { id: step.id, index: index + added.length, term };
       next = keys
-        ? await signGeneration(await hostSigner(database), record.group, next, recovery)
+        ? await signGeneration(await hostSigner(backup?.signer ?? database), record.group, next, recovery)
         : [...next, recovery];
       for (const data of step.commands?.(member, recovery.index) ?? []) {
         added.push({

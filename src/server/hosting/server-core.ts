@@ -21,6 +21,7 @@ import { ExpiredNamespace } from './groups/expired-namespace.ts';
 import { deleteGroup, finishDeletions } from './groups/group-deletion.ts';
 import { EmptyGroupExpiry } from './procedures/empty-group-expiry.ts';
 import { GroupExpiry } from './procedures/group-expiry.ts';
+import { finishKeyChange } from './procedures/key-change.ts';
 import { FeedReads } from './feeds/feed-reads.ts';
 import { GroupIndex } from './catalog/group-index.ts';
 import { type GroupQuota, GroupRegistration, type KeepRefusal } from './procedures/group-registration.ts';
@@ -120,6 +121,7 @@ export class ServerCore {
     const index = await GroupIndex.open(database, Math.floor(clock.wallTime()), (group, { message }) =>
       logProblem(`group ${group}`, message),
     );
+    await finishKeyChange(database, index, logProblem);
     const storedKey = await storedServerKey(database);
     const key = storedKey ?? (await initialize(platform, index, keyFolder, name));
     if (storedKey !== null)

@@ -14,6 +14,7 @@ import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 import { decodeRecord, encodeRecord } from '../../../storage/record-format.ts';
 import { type RightsCheckpoint, checkpointFields, latestOf, readCheckpoint } from './checkpoint.ts';
 import { FormerGroups } from './former-groups.ts';
+import { FormerKeys } from './former-keys.ts';
 import { Tombstones } from './tombstones.ts';
 import type { FeedProgress, FeedRegistrations } from './feed-position.ts';
 
@@ -85,7 +86,7 @@ export const entryPrefix = 'kept ';
 const topicKey = (topic: string): string => `topic ${topic}`;
 const invitesKey = (group: GroupId): string => `invites ${group}`;
 const rerunsKey = (group: GroupId): string => `reruns ${group}`;
-/** The common prefix of the notes of `Tombstones` and `FormerGroups`, which one read loads. */
+/** The common prefix of the notes of `Tombstones`, `FormerGroups` and `FormerKeys`, which one read loads. */
 const deletedPrefix = 'deleted';
 const checkpointPrefix = 'checkpoint ';
 const checkpointKey = (group: GroupId): string => checkpointPrefix + group;
@@ -106,6 +107,7 @@ const checkpointKey = (group: GroupId): string => checkpointPrefix + group;
 export class GroupIndex {
   readonly tombstones: Tombstones;
   readonly former: FormerGroups;
+  readonly formerKeys: FormerKeys;
   readonly #database: LevelDatabase;
   readonly #backendGroups = new Set<GroupId>();
   /** The number of groups of each owner. */
@@ -121,6 +123,7 @@ export class GroupIndex {
   private constructor(database: LevelDatabase, deleted: readonly (readonly [string, string])[]) {
     this.tombstones = new Tombstones(database, deleted);
     this.former = new FormerGroups(database, deleted);
+    this.formerKeys = new FormerKeys(database);
     this.#database = database;
   }
 
@@ -136,7 +139,9 @@ export class GroupIndex {
     now: number,
     onDamage: (group: GroupId, error: RaftError) => void,
   ): Promise<GroupIndex> {
-    const index = new GroupIndex(database, await database.notes(deletedPrefix));
+    const deleted = await database.notes(deletedPrefix);
+    const index = new GroupIndex(database, deleted);
+    await index.formerKeys.load(deleted);
     const stale = new Set(await database.groupIds());
     for (const [group, entry] of await index.all()) {
       index.#count(group, entry, 1);

@@ -20,7 +20,7 @@ import { readBytes, type ServerFiles, writeDurably } from './server-files.ts';
 export const serverKeyNote = 'key of the server';
 
 /** Both halves of a key pair, as text. */
-type KeyText = ServerKey;
+export type KeyText = ServerKey;
 
 interface KeyKind {
   readonly name: string;
@@ -28,16 +28,25 @@ interface KeyKind {
   check(key: KeyText): Promise<unknown>;
 }
 
-const bytesOf = ({ publicKey, privateKey }: KeyText): KeyBytes => ({
+export const bytesOfKey = ({ publicKey, privateKey }: KeyText): KeyBytes => ({
   publicKey: fromBase64Url(publicKey).slice(),
   privateKey: fromBase64Url(privateKey).slice(),
 });
+
+export const textOfKey = ({ publicKey, privateKey }: KeyBytes): KeyText => ({
+  publicKey: toBase64Url(publicKey),
+  privateKey: toBase64Url(privateKey),
+});
+
+/** Removes the later occurrences of each key. */
+export const withoutRepeats = (keys: readonly KeyText[]): readonly KeyText[] =>
+  keys.filter((key, i) => !includesKey(keys.slice(0, i), key));
 
 const serverKind: KeyKind = {
   name: 'server-key',
   check: async (key) => openFromPage(key, await sealForServer(key.publicKey, new Uint8Array(1))),
 };
-const hostKind: KeyKind = { name: 'host-key', check: (key) => identityOf(bytesOf(key)) };
+const hostKind: KeyKind = { name: 'host-key', check: (key) => identityOf(bytesOfKey(key)) };
 
 type KeyFile =
   | { readonly state: 'missing' }
@@ -75,6 +84,24 @@ async function readKey(files: ServerFiles, folder: string, kind: KeyKind): Promi
 export const backedUpServerKey = (files: ServerFiles, folder: string): Promise<ServerKey | null> =>
   readKey(files, folder, serverKind);
 
+/** Like `backedUpServerKey`, for the host key. */
+export const backedUpHostKey = (files: ServerFiles, folder: string): Promise<KeyText | null> =>
+  readKey(files, folder, hostKind);
+
+/** All keys of a server. Each list starts with the current key, and continues with those from before a restore. */
+export interface KeyRing {
+  readonly server: readonly KeyText[];
+  readonly host: readonly KeyText[];
+}
+
+/** Rejects unless the two halves of each key form a valid pair. */
+export async function checkKeys({ server, host }: KeyRing): Promise<void> {
+  await Promise.all([...server.map((key) => serverKind.check(key)), ...host.map((key) => hostKind.check(key))]);
+}
+
+export const includesKey = (keys: readonly KeyText[], key: KeyText): boolean =>
+  keys.some(({ publicKey }) => publicKey === key.publicKey);
+
 /**
  * Gives a new database the host key from a backup folder, if the folder has one. Call it before a host is opened.
  * @throws RaftError INVALID_ARGUMENT for a damaged file
@@ -82,7 +109,7 @@ export const backedUpServerKey = (files: ServerFiles, folder: string): Promise<S
 export async function adoptHostKey(database: LevelDatabase, files: ServerFiles, folder: string): Promise<void> {
   const key = await readKey(files, folder, hostKind);
   // Keep the current key if the database has groups, for example from `flotilla member`: their members belong to it.
-  if (key !== null && (await database.groupIds()).length === 0) await database.replaceHostKey(bytesOf(key));
+  if (key !== null && (await database.groupIds()).length === 0) await database.replaceHostKey(bytesOfKey(key));
 }
 
 /** Returns the server key in the database, or null if no server has used the database yet. */
@@ -117,7 +144,7 @@ export async function backUpKeys(
   files: ServerFiles,
   folder: string,
   serverKey: ServerKey,
-  { publicKey, privateKey }: KeyBytes,
+  hostBytes: KeyBytes,
 ): Promise<KeyBackupResult> {
   const replaced: string[] = [];
   /** Writes a key file unless a valid one exists. Returns false if the existing file holds a different key. */
@@ -132,7 +159,7 @@ export async function backUpKeys(
     await writeDurably(files, path, [new TextEncoder().encode(JSON.stringify(key))]);
     return true;
   };
-  const hostKey = { publicKey: toBase64Url(publicKey), privateKey: toBase64Url(privateKey) };
+  const hostKey = textOfKey(hostBytes);
   const isOurs = (await store(serverKind, serverKey, '')) && (await store(hostKind, hostKey, ''));
   if (!isOurs) {
     const suffix = `.${hostKey.publicKey.slice(0, 8)}`;

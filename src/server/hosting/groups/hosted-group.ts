@@ -191,11 +191,13 @@ export class HostedGroup {
   }
 
   /**
-   * Whether the members would accept a recovery by this server. With access control, they must know its host key (P14).
+   * Whether the members would accept a recovery by this server. With access control, they must know its host key (P14),
+   * or a former one (P43).
    */
   get mayRecover(): boolean {
     const table = tableOf(this.#replica()?.member);
-    return table?.isEnabled !== true || table.mayRecover(hostOf(this.group.memberId));
+    const hosts = [hostOf(this.group.memberId), ...this.#deps.index.formerKeys.identities.map(({ host }) => host)];
+    return table?.isEnabled !== true || hosts.some((host) => table.mayRecover(host));
   }
 
   /**

@@ -24,6 +24,7 @@ import type { Entry } from '../../../core/types.ts';
 import { isUnapplied } from '../../../machine/replicated-machine.ts';
 import { RaftError } from '../../../errors.ts';
 import type { Generation } from '../../../identity/group-generation.ts';
+import type { HostIdentity } from '../../../identity/host-keys.ts';
 import { noKeys } from '../../../identity/stored-keys.ts';
 import { type GroupId, isGroupId, isHostId } from '../../../ids.ts';
 import { mergeRecoveryId, rightsRecoveryId } from '../../../identity/rights-recovery.ts';
@@ -155,7 +156,7 @@ export async function startGeneration(
 ): Promise<readonly string[]> {
   const log = await chooseLog(deps, id, options);
   const permissions = choosePermissions(deps, id, log, options);
-  const outcome = await writeGeneration(deps, id, { ...log, carried: permissions.carried }, options);
+  const outcome = await writeGeneration(deps, id, { ...permissions, ...log }, options);
   return [...log.notes, ...permissions.notes, ...outcome];
 }
 
@@ -205,22 +206,29 @@ async function chooseLog(
 interface ChosenPermissions {
   /** The permissions to append to the chosen log; null if it already ends with them, or there is no access control. */
   readonly carried: CarriedRights | null;
+  /** The former host key that signs the recovery, if the group does not know the current one. */
+  readonly signer: HostIdentity | undefined;
   readonly notes: readonly string[];
 }
 
 /**
- * Decides which permissions the new generation must carry over. Adds this server to them if it replaces a lost one.
+ * Decides which permissions the new generation must carry over. Adds this server to them if it replaces a lost one,
+ * or has changed its host key (P43).
  * @throws RaftError NOT_ALLOWED if this server may not recover the group
  */
 function choosePermissions(
-  { host }: ServerDeps,
+  { host, index }: ServerDeps,
   id: GroupId,
   { merge: { base }, isMerged, rights }: ChosenLog,
   { mayReplaceServer = false }: GenerationOptions,
 ): ChosenPermissions {
   const notes: string[] = [];
-  if (rights === null) return { carried: null, notes };
-  if (!rights.mayRecover(host.id)) {
+  if (rights === null) return { carried: null, signer: undefined, notes };
+  const isKnown = rights.mayRecover(host.id);
+  const signer = isKnown ? undefined : index.formerKeys.identities.find((former) => rights.mayRecover(former.host));
+  const formerSelf = signer && rights.authorOf(signer.host);
+  if (formerSelf) rights.setAuthor(host.id, formerSelf);
+  else if (!isKnown) {
     if (!mayReplaceServer || rights.wasRemoved(host.id) || rights.device(host.id) !== null) {
       throw new RaftError(
         'NOT_ALLOWED',
@@ -234,18 +242,18 @@ function choosePermissions(
   }
   const { table } = base.checkpoint;
   const isCarried = table === null || isMerged || !rights.hasSamePermissions(new CarriedRights(table));
-  return { carried: isCarried ? rights : null, notes };
+  return { carried: isCarried ? rights : null, signer, notes };
 }
 
 /** Reports what the recovery changes, replaces the group's store, and backs it up. Returns notes for the operator. */
 async function writeGeneration(
   deps: ServerDeps,
   id: GroupId,
-  chosen: ChosenLog & Pick<ChosenPermissions, 'carried'>,
+  chosen: ChosenLog & Pick<ChosenPermissions, 'carried' | 'signer'>,
   { backup, announced = [] }: GenerationOptions,
 ): Promise<readonly string[]> {
   const { host, database, index, clock, backups } = deps;
-  const { record, stored, isRolledBack, branches, merge, isMerged, known, rights, carried } = chosen;
+  const { record, stored, isRolledBack, branches, merge, isMerged, known, rights, carried, signer } = chosen;
   const { base, version } = merge;
   const source = base.log;
   const notes: string[] = [];
@@ -291,7 +299,7 @@ async function writeGeneration(
       id,
       reruns.flatMap((range) => (isHostId(range.device) ? [[final.id, range.device, range.id]] : [])),
     );
-    await forceNewGeneration(stores, record, random, { ...source, follows, banned, steps });
+    await forceNewGeneration(stores, record, random, { ...source, follows, banned, steps, signer });
     return record;
   });
   if (lost.length > 0) notes.push("The server's log lists the dropped commands");
