@@ -19,6 +19,8 @@ export class HostingBudget {
   readonly #counts: CountTable;
   readonly #budget: DailyBudget;
   #latest = { network: '', at: Number.NEGATIVE_INFINITY, rowCost: 0 };
+  /** The number of unfinished calls of `withoutCharge`. */
+  #exemptions = 0;
 
   /** @param failed called with an error of the storage. The counts then continue in memory. */
   constructor(config: SignalingConfig, sql: Sql, failed: (error: unknown) => void) {
@@ -45,7 +47,17 @@ export class HostingBudget {
   /** Counts rows without touching the storage, which may be in a transaction. */
   countRows(kind: 'read' | 'written', rows: number): void {
     const elapsedMs = this.#config.signaling.clock.now() - this.#latest.at;
-    if (elapsedMs <= attributionMs) this.#latest.rowCost += rows * rowCosts[kind];
+    if (elapsedMs <= attributionMs && this.#exemptions === 0) this.#latest.rowCost += rows * rowCosts[kind];
+  }
+
+  /** Runs an operator's request. Its rows would otherwise use up the share of whoever has sent the latest message. */
+  async withoutCharge<Result>(action: () => Promise<Result>): Promise<Result> {
+    this.#exemptions++;
+    try {
+      return await action();
+    } finally {
+      this.#exemptions--;
+    }
   }
 
   /**

@@ -10,11 +10,12 @@ import { stunResponse, TurnCredentials, turnKeyOf } from '../signaling/ice-serve
 import { plain } from '../signaling/signaling-router.ts';
 import { overBudget } from '../signaling/topics-object.ts';
 import { isUpgrade, upgradedFor } from '../workers-runtime.ts';
+import { answerBackup } from './backup-routes.ts';
 import { HostingBudget } from './hosting-budget.ts';
 import { type HostingConfig, serverPath } from './hosting-config.ts';
 import type { HostingContext } from './hosting-runtime.ts';
 import { meteredContext } from './metered-context.ts';
-import { answerOperator, isOperatorRequest } from './operator-routes.ts';
+import { answerOperator, isBackupRequest, isOperatorRequest } from './operator-routes.ts';
 import { isQuotaError, refuse } from './refusals.ts';
 import { StoredKey } from './stored-key.ts';
 
@@ -49,7 +50,7 @@ export class HostingObject {
 
   /** Handles a request that `HostingRouter` has checked. */
   async fetch(request: Request): Promise<Response> {
-    if (isOperatorRequest(request)) return this.#operate(request);
+    if (isOperatorRequest(request)) return this.#budget.withoutCharge(() => this.#operate(request));
     const { edge, signaling } = this.#config;
     const network = networkOf(edge.addressOf(request));
     const cost = isUpgrade(request) ? costs.connection : costs.request;
@@ -61,7 +62,7 @@ export class HostingObject {
     const url = urlOf(edge, request);
     const server = this.#namespace.serverOf({ name, url });
     const route = routeOf(pathname.slice(serverPath.length));
-    if (route?.kind === 'keep') return register(server, request);
+    if (route?.kind === 'keep') return register(server, this.#key, request);
     if (route?.kind === 'link') {
       const charge = (): boolean => this.#budget.spend(network, costs.message);
       const socket = this.#namespace.sockets.acceptLink(server.current, route.ticket, charge);
@@ -78,6 +79,8 @@ export class HostingObject {
   async #operate(request: Request): Promise<Response> {
     await this.#key.ensure();
     const server = this.#namespace.serverOf({ name, url: urlOf(this.#config.edge, request) });
+    if (isBackupRequest(request))
+      return answerBackup({ server, sockets: this.#namespace.sockets, key: this.#key }, request);
     return server.use(({ core }) => answerOperator(core, request));
   }
 
@@ -120,8 +123,9 @@ export class HostingObject {
 }
 
 /** Registers a group without an owner, so that `maxGroups` limits the total however many tokens there are. */
-async function register(server: ObjectServer, request: Request): Promise<Response> {
+async function register(server: ObjectServer, keys: StoredKey, request: Request): Promise<Response> {
   const body = new Uint8Array(await request.arrayBuffer());
-  const { status, json } = await server.use(({ core }) => keep(core, { visitor: { owner: null }, body }));
+  const key = await keys.keyFor(body);
+  const { status, json } = await server.use(({ core }) => keep(core, { visitor: { owner: null }, body }, key));
   return json === undefined ? new Response(null, { status }) : Response.json(json, { status });
 }

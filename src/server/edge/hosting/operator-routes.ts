@@ -1,4 +1,7 @@
-/** The routes with which an operator lists, exports and deletes the groups of a hosting Worker. */
+/**
+ * The routes with which an operator lists, exports and deletes the groups of a hosting Worker, and the check of the
+ * token for these and for `backup-routes.ts`.
+ */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { bufferSource } from '../../../identity/crypto.ts';
 import { type GroupId, isGroupId } from '../../../ids.ts';
@@ -6,6 +9,7 @@ import { messageOf, type ProblemLog } from '../../hosting/catalog/server-setting
 import type { ServerDeps } from '../../hosting/groups/server-deps.ts';
 import { readStore } from '../../hosting/recovery/store-replay.ts';
 import type { ServerCore } from '../../hosting/server-core.ts';
+import { backupPath } from '../../hosting/backup/site-transfer.ts';
 import { plain } from '../signaling/signaling-router.ts';
 import { serverPath } from './hosting-config.ts';
 
@@ -20,8 +24,17 @@ const digestOf = (text: string): Uint8Array => createHash('sha256').update(text)
 /** Returns the rest of the path, which is empty for the list. */
 const targetOf = ({ url }: Request): string => new URL(url).pathname.slice(groupsPath.length + 1);
 
-export const isOperatorRequest = ({ url }: Request): boolean =>
-  `${new URL(url).pathname}/`.startsWith(`${groupsPath}/`);
+const isBelow = (path: string, { url }: Request): boolean => `${new URL(url).pathname}/`.startsWith(`${path}/`);
+
+export const isBackupRequest = (request: Request): boolean => isBelow(backupPath, request);
+
+export const isOperatorRequest = (request: Request): boolean =>
+  isBelow(groupsPath, request) || isBackupRequest(request);
+
+function methodsFor(request: Request): readonly string[] {
+  if (isBackupRequest(request)) return ['GET', 'PUT'];
+  return targetOf(request) === '' ? ['GET'] : ['GET', 'DELETE'];
+}
 
 /** Returns a refusal, or null if the request may proceed. Runs in the Worker, so a stranger never wakes the object. */
 export function checkOperator(
@@ -39,7 +52,7 @@ export function checkOperator(
     const headers = { 'www-authenticate': 'Bearer' };
     return new Response('send FLOTILLA_OPERATOR_TOKEN as "Authorization: Bearer TOKEN"\n', { status: 401, headers });
   }
-  const methods = targetOf(request) === '' ? ['GET'] : ['GET', 'DELETE'];
+  const methods = methodsFor(request);
   if (methods.includes(request.method)) return null;
   return new Response(`use ${methods.join(' or ')}\n`, { status: 405, headers: { allow: methods.join(', ') } });
 }

@@ -168,6 +168,10 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
 
 const isText = (text: string): text is string => text.length > 0;
 
+/** @throws RaftError STORAGE_CORRUPT */
+export const decodeManifest = (bytes: Uint8Array): Manifest =>
+  decodeRecord('the manifest', bytes, readManifest, 'use another copy');
+
 function readManifest(fields: FieldReader): Manifest {
   fields.text((text): text is string => text === manifestFormat);
   return {

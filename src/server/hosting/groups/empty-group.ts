@@ -8,7 +8,7 @@ import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 import { payloadKindOf, readStore, replay } from '../recovery/store-replay.ts';
 
 /** An entry that cannot be decoded counts as a command, and so does one that applies what is due. */
-function mayBeCommand(entry: Entry): boolean {
+export function mayBeCommand(entry: Entry): boolean {
   return entry.kind === 'command' && (payloadKindOf(entry) ?? 'command') === 'command';
 }
 
