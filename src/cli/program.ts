@@ -1,6 +1,7 @@
 /**
  * The `flotilla` program, which `toolkit/bin/cli.ts` runs. Implements `flotilla inspect`, which examines, exports and
- * imports stores. The other commands are in `member-command.ts`, `key-command.ts` and `serve-command.ts`.
+ * imports stores. The other commands are in `member-command.ts`, `key-command.ts`, `serve-command.ts` and
+ * `backup/`.
  */
 import { openAsBlob, statSync } from 'node:fs';
 import { Command, Option } from 'commander';
@@ -8,6 +9,7 @@ import { writeLines } from '../../signaling-server/operations/output.ts';
 import { version } from '../../signaling-server/version.ts';
 import { RaftError } from '../errors.ts';
 import { parsePort, failure, finish } from './command-line.ts';
+import { addBackup } from './backup/backup-commands.ts';
 import { endSignal } from './end-signal.ts';
 import { addKey } from './key-command.ts';
 import type { MemberCommandOptions } from './member-command.ts';
@@ -200,6 +202,7 @@ export async function runProgram(addTools: (program: Command) => void): Promise<
   addMember(program);
   addServe(program);
   addKey(program);
+  addBackup(program);
   addTools(program);
   for (const command of [program, ...program.commands]) command.version(version, '--version', 'print the version');
   await program.parseAsync();

@@ -1,0 +1,198 @@
+/**
+ * `flotilla restore`. It verifies the whole folder before it changes the Worker, and then sends the plan and each group
+ * (`site-restore.ts`). Only one group is in memory at a time, here and in the Worker.
+ */
+import { invalid } from '../../arguments.ts';
+import type { GroupId, HostId } from '../../ids.ts';
+import { inWriteOrder, type Manifest } from '../../server/hosting/backup/backup-folder.ts';
+import type { OpenedBackup } from '../../server/hosting/backup/folder-content.ts';
+import type { GroupManifest, RestorePlan, Site, Tombstone } from '../../server/hosting/backup/site-transfer.ts';
+import { messageOf } from '../../server/hosting/catalog/server-settings.ts';
+import { isMoreUpToDate } from '../../server/hosting/recovery/uncommitted-tail.ts';
+import { hostIdsOf, type SavedSite, shareKey, SiteFolder, verifyStore } from './site-folder.ts';
+import { type WorkerClient, WorkerFailure } from './worker-client.ts';
+
+export interface RestoreOptions {
+  readonly moved?: boolean;
+  readonly partial?: boolean;
+}
+
+type Print = (line: string) => void;
+
+/** A group with a usable store. Its manifest lists only that one. */
+interface CheckedGroup {
+  readonly id: GroupId;
+  readonly manifest: Manifest;
+  readonly store: string;
+}
+
+interface CheckedFolder extends Pick<RestorePlan, 'tombstones' | 'absent'> {
+  readonly groups: readonly CheckedGroup[];
+  /** Why files were refused. */
+  readonly problems: readonly string[];
+}
+
+/** How many groups are verified between two lines of progress. */
+const checksPerLine = 100;
+
+/**
+ * @returns whether every group is on the Worker with all commands of its backup, or is deleted
+ * @throws Error if the folder is refused, or the Worker fails
+ */
+export async function restoreSite(
+  worker: WorkerClient,
+  path: string,
+  options: RestoreOptions,
+  print: Print,
+): Promise<boolean> {
+  const folder = new SiteFolder(path);
+  const saved = await folder.readSite();
+  const { keys } = saved;
+  if (keys.server.length === 0 && (await folder.groups()).size === 0) {
+    throw invalid(`${path} has no backup: pass the folder that \`flotilla backup\` has written`);
+  }
+  const site = await worker.site();
+  // A Worker that has lost its storage has new keys, so only its address tells it from another site.
+  if (options.moved !== true && saved.origin !== worker.origin && !shareKey(keys, site.keys)) {
+    throw invalid(
+      `${path} is a backup of ${saved.origin ?? 'an unknown site'}, not of ${worker.origin}, so nothing was changed. ` +
+        'If both are the same site, add --moved',
+    );
+  }
+  const check = new FolderCheck(folder, await hostIdsOf(keys), maxStoreBytes(saved, site));
+  const { groups, problems, tombstones, absent } = await check.run(print);
+  for (const problem of problems) print(`refused: ${problem}`);
+  if (problems.length > 0 && options.partial !== true) {
+    throw invalid('some files were refused, so nothing was changed. To restore all that is usable, add --partial');
+  }
+  if (keys.host.length === 0) print(`${path} has no host-key.json, so ${keylessAdvice}`);
+
+  try {
+    const reserved = groups.map(({ id, manifest }): GroupManifest => [id, withoutDetails(manifest)]);
+    const { imported, deletedAgain } = await worker.sendPlan({ keys, tombstones, absent, groups: reserved });
+    for (const id of deletedAgain) print(`${id}: deleted again, because a browser had brought it back`);
+    const counts = await sendGroups(worker, folder, groups, new Set(imported), print);
+    const deleted = counts.deleted + tombstones.length;
+    print(
+      `restored: ${counts.restored}, already present: ${counts.present}, skipped as deleted: ${deleted}, failed: ${counts.failed}`,
+    );
+    if (counts.incomplete > 0)
+      print(`${counts.incomplete} of these lack commands of the backup: keep the files named above`);
+    if (counts.restored > 0) print('Each restored group accepts writes a few seconds after its next visit');
+    return problems.length + counts.failed + counts.incomplete === 0;
+  } catch (error) {
+    if (!(error instanceof WorkerFailure)) throw error;
+    throw new Error(`${error.message}. The restore is unfinished: run the command again to continue`, { cause: error });
+  }
+}
+
+const keylessAdvice = 'an owner must recover each group with access control, and its members must rejoin';
+
+/**
+ * A Worker's own stores can be several times its limit, through sessions and older snapshots, and must be restorable.
+ * Those of a Worker with a higher limit get no such allowance.
+ */
+function maxStoreBytes(saved: SavedSite, { maxGroupBytes, maxUploadBytes }: Site): number {
+  return (saved.maxGroupBytes ?? Number.POSITIVE_INFINITY) > maxGroupBytes ? maxGroupBytes : maxUploadBytes;
+}
+
+/** Keeps the plan small, which has every group in one request. */
+const withoutDetails = (manifest: Manifest): Manifest => ({ ...manifest, checkpoint: null, secrets: null, reruns: [] });
+
+type Counts = Record<'restored' | 'present' | 'deleted' | 'failed' | 'incomplete', number>;
+
+async function sendGroups(
+  worker: WorkerClient,
+  folder: SiteFolder,
+  groups: readonly CheckedGroup[],
+  imported: ReadonlySet<GroupId>,
+  print: Print,
+): Promise<Counts> {
+  const counts: Counts = { restored: 0, present: 0, deleted: 0, failed: 0, incomplete: 0 };
+  // The groups that were used last come first, in case a daily quota ends the run.
+  const lastUseOf = ({ manifest }: CheckedGroup): number => manifest.usedAt ?? Number.MAX_SAFE_INTEGER;
+  for (const [i, { id, manifest, store }] of groups
+    .toSorted((one, other) => lastUseOf(other) - lastUseOf(one))
+    .entries()) {
+    const progress = `[${i + 1}/${groups.length}] ${id}`;
+    try {
+      const { outcome, missing } = imported.has(id)
+        ? { outcome: 'present' as const, missing: [] }
+        : await worker.upload(id, { manifest, store: await folder.loadStore(store) });
+      counts[outcome]++;
+      if (missing.length === 0) {
+        print(`${progress}: ${outcome}`);
+        continue;
+      }
+      counts.incomplete++;
+      const permissions = manifest.secrets === null ? '' : '. Ask an owner to check its members and invites';
+      print(
+        `${progress}: a recovery has continued it without these commands of ${folder.pathOf(store)}: ${missing.join(' ')}${permissions}`,
+      );
+    } catch (error) {
+      if (error instanceof WorkerFailure) throw error;
+      counts.failed++;
+      print(`${progress}: failed: ${messageOf(error)}`);
+    }
+  }
+  return counts;
+}
+
+/** Verifies every file of a folder once, and chooses the store of each group. */
+class FolderCheck {
+  readonly #folder: SiteFolder;
+  readonly #hosts: readonly HostId[];
+  readonly #maxBytes: number;
+  readonly #groups: CheckedGroup[] = [];
+  readonly #absent: GroupManifest[] = [];
+  readonly #problems: string[] = [];
+
+  constructor(folder: SiteFolder, hosts: readonly HostId[], maxBytes: number) {
+    this.#folder = folder;
+    this.#hosts = hosts;
+    this.#maxBytes = maxBytes;
+  }
+
+  async run(print: Print): Promise<CheckedFolder> {
+    const deleted = await this.#folder.deletedGroups();
+    const tombstones: Tombstone[] = [];
+    for (const id of deleted) tombstones.push([id, await this.#folder.tombstone(id)]);
+    const groups = [...(await this.#folder.groups())].filter(([id]) => !deleted.has(id));
+    for (const [i, [id, stores]] of groups.entries()) {
+      if (i % checksPerLine === 0) print(`[${i}/${groups.length}] verifying the files`);
+      await this.#checkGroup(id, stores);
+    }
+    return { tombstones, groups: this.#groups, absent: this.#absent, problems: this.#problems };
+  }
+
+  async #checkGroup(id: GroupId, present: readonly string[]): Promise<void> {
+    const folder = this.#folder;
+    const manifest = await folder.intactManifest(id, () => this.#refuse(`${id}.manifest`, 'it is damaged'));
+    // A listed file that is gone counts as a problem too.
+    const names = manifest?.isDeleted === true ? [] : inWriteOrder([...present, ...(manifest?.stores ?? [])], manifest);
+    let newest: { readonly name: string; readonly backup: OpenedBackup } | null = null;
+    for (const name of names) {
+      try {
+        const backup = await verifyStore(await folder.loadStore(name, this.#maxBytes), id, this.#hosts);
+        if (manifest !== null && manifest.access !== backup.record.access)
+          throw new Error('it belongs to another group');
+        if (newest === null || !isMoreUpToDate(newest.backup, backup)) newest = { name, backup };
+      } catch (error) {
+        this.#refuse(name, messageOf(error));
+      }
+    }
+    if (newest !== null) {
+      const stores = [newest.name];
+      this.#groups.push({ id, store: newest.name, manifest: { ...(manifest ?? manifestOf(newest.backup)), stores } });
+    } else if (manifest?.checkpoint) this.#absent.push([id, manifest]);
+  }
+
+  #refuse(name: string, reason: string): void {
+    this.#problems.push(`${this.#folder.pathOf(name)}: ${reason}`);
+  }
+}
+
+/** Stands in for a manifest that is damaged, or that an interrupted backup has not written. */
+function manifestOf({ record: { access } }: OpenedBackup): Manifest {
+  return { access, owner: null, rooms: [], secrets: null, checkpoint: null, stores: [], usedAt: 0, isDeleted: false };
+}
