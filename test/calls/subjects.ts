@@ -34,6 +34,8 @@ export function ofGroup(group: List): Subject[] {
         barrier: { right: [later], isAsync: true },
         commands: { right: [{ from: 1, signal }] },
         diagnose: { right: [{ signal }], isAsync: true },
+        dismissSplit: { right: [] },
+        listCopies: { right: [], isAsync: true },
         log: { right: [3] },
         digest: { right: [] },
         metrics: { right: [] },
@@ -55,6 +57,8 @@ export function ofGroup(group: List): Subject[] {
         upgrade: { right: [later], isAsync: true },
         time: { right: [] },
         waitFor: { right: [1, later], isAsync: true },
+        // A group without a split rejects this call and keeps running.
+        yieldToSurvivor: { right: [], isAsync: true },
       },
       ends: ['close', 'closeWhenSettled', asyncDispose],
     },
