@@ -55,7 +55,7 @@ test('"Learn" fits the header of a small phone, and resumes at the first unfinis
   await expect(page.getByRole('dialog', { name: 'Check your own Raft' })).toBeVisible();
 });
 
-test('a lesson and a task offer only their own controls, and the rest on request', async ({ page, demo }) => {
+test('a lesson and a task offer only their own controls, and the rest on request @long', async ({ page, demo }) => {
   await page.goto(`${demo}lab/#lesson=basics`);
   await page.locator('[data-member]').click();
   await expect(buttons(page)).toHaveText(['Lessons', 'Show me']);
@@ -71,7 +71,7 @@ test('a lesson and a task offer only their own controls, and the rest on request
   await expect(button(page, 'Freeze')).toBeVisible();
 });
 
-test('with reduced motion, a task waits for the first action, and then plays', async ({ page, demo }) => {
+test('with reduced motion, a task waits for the first action, and then plays @long', async ({ page, demo }) => {
   await page.emulateMedia({ reducedMotion: 'reduce' });
   await page.goto(`${demo}lab/#task=two-leaders`);
   for (let attempt = 0; attempt < 2; attempt++) {

@@ -29,7 +29,7 @@ const deleteDatabases = (page: Page): Promise<void> =>
     }
   });
 
-test('keeps its boats beside the live view, and tells a second tab that its cluster is separate', async ({
+test('keeps its boats beside the live view, and tells a second tab that its cluster is separate @long', async ({
   openTab,
   demo,
 }) => {

@@ -120,7 +120,7 @@ test('a minority cannot write, and the page is accessible in both colour schemes
   await expectBoats(page, 3);
 });
 
-test('the score counts a planted loss, but not a member that is behind', async ({ openTab, demo }) => {
+test('the score counts a planted loss, but not a member that is behind @long', async ({ openTab, demo }) => {
   const page = await openTab(demo);
   await expectReady(page);
   const leader = leaderIn(await expectTruth(page)).name;
@@ -268,7 +268,7 @@ test('at a local address, the lecture does not offer phones although it has a si
   await expect(page.getByText('Students join on their phones')).toBeHidden();
 });
 
-test('redirects old links and embedded frames to the visualizer', async ({ openTab, demo }) => {
+test('redirects old links and embedded frames to the visualizer @long', async ({ openTab, demo }) => {
   const made = new URL('../test/released/9e36701/made.json', import.meta.url);
   const { lab: run } = JSON.parse(readFileSync(made, 'utf8')) as { readonly lab: string };
   const page = await openTab(demo + run);

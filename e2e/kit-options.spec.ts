@@ -30,7 +30,7 @@ test.describe('with a device and a locale', () => {
       }),
     }));
 
-  test("a member's page equals Playwright's own, also after its browser was killed", async ({
+  test("a member's page equals Playwright's own, also after its browser was killed @long", async ({
     cluster,
     lists,
     page,
@@ -62,7 +62,7 @@ test.describe('with options that do not apply', () => {
     },
   });
 
-  test('each is reported by name, and `storageState` applies on request', async ({ cluster, harness }) => {
+  test('each is reported by name, and `storageState` applies on request @long', async ({ cluster, harness }) => {
     const [anonymous] = (await cluster({ ...listsAt(harness, {}), members: 1 })).members;
     expect(await signIn(anonymous.page)).toEqual(['', null]);
     const { members } = await cluster({ ...listsAt(harness, {}), members: 2, storageState: true });

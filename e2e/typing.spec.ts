@@ -61,7 +61,8 @@ async function edit(field: Locator, whileComposing?: () => Promise<unknown>): Pr
 }
 
 for (const framework of ['react', 'vue', 'svelte']) {
-  test.describe(`the ${framework} poll, with 150 ms of delay`, () => {
+  const tag = framework === 'react' ? [] : ['@long'];
+  test.describe(`the ${framework} poll, with 150 ms of delay`, { tag }, () => {
     const folder = folderOf(framework);
     let site: Site;
     test.beforeAll(async () => {
