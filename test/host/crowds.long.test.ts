@@ -18,24 +18,20 @@ async function createGroup() {
   return { tabs, first, join };
 }
 
-test(
-  'F5 a newcomer becomes an observer at the learner limit, and can still read and propose',
-  { timeout },
-  async () => {
-    const { tabs, first, join } = await createGroup();
-    await join(32);
-    await tabs.until(() => first.members.list.filter(({ kind }) => kind === 'voter').length === 5, 'some to vote');
-    await join(4);
-    await tabs.until(() => first.members.list.length === 37, 'all to be accepted');
-    const [late = expect.fail()] = await join(1);
-    await tabs.until(() => late.status().phase === 'running', 'the new one to follow');
-    expect(await tabs.outcome(late.propose('x'))).toBe(1);
-    expect(late.state).toEqual(first.state);
-    expect(first.members.list).toHaveLength(37);
-  },
-);
+test('F5 a newcomer becomes an observer at the learner limit, and can still read and propose', fullTier, async () => {
+  const { tabs, first, join } = await createGroup();
+  await join(32);
+  await tabs.until(() => first.members.list.filter(({ kind }) => kind === 'voter').length === 5, 'some to vote');
+  await join(4);
+  await tabs.until(() => first.members.list.length === 37, 'all to be accepted');
+  const [late = expect.fail()] = await join(1);
+  await tabs.until(() => late.status().phase === 'running', 'the new one to follow');
+  expect(await tabs.outcome(late.propose('x'))).toBe(1);
+  expect(late.state).toEqual(first.state);
+  expect(first.members.list).toHaveLength(37);
+});
 
-test('34 simultaneous visitors of a group with a log-only member get its current state', fullTier, async () => {
+test('34 simultaneous visitors of a group with a log-only member get its current state', { timeout }, async () => {
   const { tabs, first, join } = await createGroup();
   for (const command of ['a', 'b']) await tabs.outcome(first.propose(command));
   const server = await tabs.opened(tabs.open(1).join(statelessMachine, first.invite));

@@ -47,7 +47,7 @@ async function visited(visitors: number, { command = '+1', isSigned = false, giv
 
 const firstOf = async (group: Counter): Promise<unknown> => (await group.commands({ from: 1 }).next()).value;
 
-test('K16 after 200 visitors, a newcomer downloads under 100 kB', { timeout }, async () => {
+test('K16 after 200 visitors, a newcomer downloads under 100 kB', fullTier, async () => {
   const { founder, enter } = await visited(200);
   const { group, bytes } = await enter();
   expect(bytes).toBeLessThan(100_000);

@@ -115,7 +115,10 @@ describe.each(
   });
 });
 
-test.each(Array.from({ length: cases(40) }, (_, i) => i + 1))('C18 time never runs ahead (seed %d)', async (seed) => {
+// Each seed takes seconds, so the gate runs only three.
+const seeds = someOf(Array.from({ length: cases(40) }, (_, i) => i + 1));
+
+test.each(seeds)('C18 time never runs ahead (seed %d)', async (seed) => {
   const random = seededRandom(seed);
   const { cluster, lag } = await start(scheduled, 4, 2, seed);
   for (let step = 0; step < 12; step++) {

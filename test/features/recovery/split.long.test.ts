@@ -261,7 +261,7 @@ describe('with access control', () => {
   });
 });
 
-describe.each(platforms)('`listCopies` (%s)', (platform) => {
+describe.each(someOf(platforms))('`listCopies` (%s)', (platform) => {
   async function returnAfterRecovery(prepare?: (creator: User, world: SplitWorld) => Promise<void>) {
     const world = new SplitWorld({ platform });
     const [creator = expect.fail(), ann = expect.fail()] = await world.meet(['ann']);
@@ -301,9 +301,10 @@ describe.each(platforms)('`listCopies` (%s)', (platform) => {
   });
 });
 
+// Each seed takes seconds, so the gate runs only two.
 const seeds = Array.from({ length: cases(24) }, (_, index) => index + 1);
 
-test.each(seeds)(
+test.each(someOf(seeds))(
   'M25 random recoveries and yields end in one state, and lose no command unreported (seed %i)',
   async (seed) => {
     const random = seededRandom(seed);

@@ -268,7 +268,7 @@ describe.each([
     [0, 1].flatMap((firstParent) => [true, false].map((isNew) => ({ side, firstParent, isNew }))),
   );
 
-  test.each(cases)(
+  test.each(someOf(cases))(
     'C22 lose nothing (branch $side, first parent $firstParent, created by it: $isNew)',
     async ({ side, firstParent, isNew }) => {
       const [ours, theirs] = side === 0 ? branches : [branches[1], branches[0]];

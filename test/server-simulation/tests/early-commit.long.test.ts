@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { afterAll, describe, expect, test } from 'vitest';
 import { bundleServerWorker } from '../../../scripts/simulate-server/bundle.ts';
+import { someOf } from '../../cases.ts';
 import type { CommandTimes, FrozenVoter } from './early-commit/latencies.ts';
 import type { Outcome, Scripts } from './early-commit/worker.ts';
 
@@ -81,7 +82,7 @@ describe('among browsers', () => {
   });
 });
 
-describe.each([false, true])('with a server, and access control: %s', (hasAccessControl) => {
+describe.each(someOf([true, false]))('with a server, and access control: %s', (hasAccessControl) => {
   test.each([
     [1, 'voter'],
     [3, 'voter learner learner'],

@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { VersionGuard } from '../../../src/member/commands/version-guard.ts';
 import { drawPlan } from '../../../toolkit/simulation/plan.ts';
 import { runWithUpgrades } from '../../../toolkit/simulation/upgrades.ts';
-import { cases } from '../../cases.ts';
+import { cases, someOf } from '../../cases.ts';
 import { firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
 
 const seeds = firstSeeds(30);
@@ -11,9 +11,13 @@ const pinnedSeeds = new PinnedSeeds(import.meta.url);
 const violationOf = (seed: number): string | undefined =>
   runWithUpgrades(drawPlan(seed, { accessControl: false })).violation?.message;
 
-test.each(firstSeeds(cases(seeds.length)))('seed %i keeps every invariant while two upgrades are deployed', (seed) => {
-  expect(violationOf(seed)).toBeUndefined();
-});
+// Each seed takes seconds, so the gate runs only two.
+test.each(someOf(firstSeeds(cases(seeds.length))))(
+  'seed %i keeps every invariant while two upgrades are deployed',
+  (seed) => {
+    expect(violationOf(seed)).toBeUndefined();
+  },
+);
 
 test(
   'the simulation detects a leader that appends commands of the old version after an upgrade entry',

@@ -12,7 +12,7 @@ import type { ClusterFault } from '../../../toolkit/testing/faults.ts';
 import { openCluster } from '../../../toolkit/testing/virtual/virtual-cluster.ts';
 import { eventRecord } from '../../../toolkit/trace/records.ts';
 import { TraceSafety } from '../../../toolkit/trace/safety.ts';
-import { cases } from '../../cases.ts';
+import { cases, someOf } from '../../cases.ts';
 import { firstSeeds } from '../../pinned-seeds.ts';
 
 /** Keeps logs short, so that secondary tabs have to catch up from snapshots. */
@@ -27,11 +27,13 @@ const ofTabs: readonly ClusterFault[] = [
   'all killed at once',
 ];
 
-describe.each([
-  ['one browser with three tabs', 3, 3],
-  ['two browsers with two tabs each', 4, 2],
-  ['three browsers with two tabs each', 6, 2],
-])('%s', (_, members, tabs) => {
+describe.each(
+  someOf([
+    ['two browsers with two tabs each', 4, 2],
+    ['one browser with three tabs', 3, 3],
+    ['three browsers with two tabs each', 6, 2],
+  ]),
+)('%s', (_, members, tabs) => {
   test.each(firstSeeds(cases(3)))(
     'the history stays linearizable while tabs close, crash and freeze, seed %i',
     async (seed) => {
