@@ -4,7 +4,7 @@
 export const sharedSections = 2;
 
 /** The size of each section's length prefix, in bytes. */
-const lengthBytes = 4;
+export const lengthBytes = 4;
 
 /** The largest section that `SectionReader` accepts. No correct member writes a larger one. */
 const maxSectionBytes = 1024 * 1024 * 1024;
