@@ -29,6 +29,18 @@ export type RestoreState =
   /** The group's browsers had a quorum and replicated it to the server before any restore. The backup is not needed. */
   | 'superseded';
 
+/** What a group consists of, in bytes. The store also retains an older snapshot, and some earlier entries. */
+export interface StoredSize {
+  /** The newest snapshot. */
+  readonly snapshotBytes: number;
+  /** The part of it that holds sessions. */
+  readonly sessionBytes: number;
+  /** The sessions in the older snapshots. */
+  readonly olderSessionBytes: number;
+  /** The entries after the newest snapshot. */
+  readonly logBytes: number;
+}
+
 export interface IndexEntry {
   /** A hash of the token that registered the group; null for none; `backendOwner` if a backend has created it. */
   readonly owner: string | null;
@@ -42,6 +54,8 @@ export interface IndexEntry {
   readonly restore?: RestoreState | undefined;
   /** The group's size in bytes when the server handed it over to its browsers for exceeding the size limit. */
   readonly handedOverBytes?: number | undefined;
+  /** The last measurement. It is valid while its `usedAt` is that of the entry. */
+  readonly size?: StoredSize & { readonly usedAt: number };
   /** Whether a recovery or restore may have started a generation that has no backup yet. */
   readonly isBackupDue?: true | undefined;
   /** Identifies the manifest that this database has last written. Any other may be evidence of a rollback. */

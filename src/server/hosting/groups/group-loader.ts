@@ -82,6 +82,7 @@ export class GroupLoader {
       context.features.push(new AccountLinks({ context, connections, recovery, isOwned }));
       const size = new SizeLimit({ context, clock, settings, handedOverBytes: slot.entry.handedOverBytes });
       context.features.push(size);
+      await size.assess();
       const intake = new SnapshotIntake(context.replicas, clock);
       const hosted = new HostedGroup({
         group,

@@ -70,10 +70,10 @@ export class GroupSlot {
     return isInTopic || (this.state.kind === 'loaded' && this.state.hosted.hasPeers);
   }
 
-  /** Sets or clears the group's problem, and logs `advice` for the operator. */
-  report(problem: GroupProblem | null, advice: string | null = problem?.advice ?? null): void {
+  /** Sets or clears the group's problem, and logs it. Without one, it logs `warning`. */
+  report(problem: GroupProblem | null, warning: string | null = null): void {
     this.problem = problem;
-    this.#context.deps.settings.logProblem(`group ${this.id}`, advice);
+    this.#context.deps.settings.logProblem(`group ${this.id}`, problem?.logLine ?? problem?.advice ?? warning);
   }
 
   /** Reports a problem, and prevents the group from being loaded again for `delayMs`. */

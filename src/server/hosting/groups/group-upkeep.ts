@@ -8,7 +8,7 @@ import { isIncomplete } from '../catalog/group-index.ts';
 import { type GroupSlot, retryMs } from './group-slot.ts';
 import type { HostedGroup } from './hosted-group.ts';
 import type { HostingContext } from './hosting-context.ts';
-import { noUsage, type Usage } from './size-limit.ts';
+import { SharedUsage } from './shared-usage.ts';
 
 /** Longer than a page's longest pause between two attempts to sign in. */
 const signInRetryMs = 60_000;
@@ -23,11 +23,11 @@ export type Pin = 'request' | 'recovery';
 
 export class GroupUpkeep {
   readonly #context: HostingContext;
-  readonly #slots: ReadonlyMap<GroupId, GroupSlot>;
+  readonly #sharedUsage: SharedUsage;
   readonly #startedAt: number;
 
   constructor(context: HostingContext, slots: ReadonlyMap<GroupId, GroupSlot>) {
-    this.#slots = slots;
+    this.#sharedUsage = new SharedUsage(context.deps, slots);
     this.#context = context;
     this.#startedAt = context.deps.clock.now();
   }
@@ -54,7 +54,7 @@ export class GroupUpkeep {
     const { member, quorum } = status;
     hosted.tick(status);
     const problem = hosted.problem(status, slot.entry, settings) ?? hosted.pollDamage() ?? hosted.sizeProblem;
-    slot.report(problem, problem?.advice ?? member.snapshotError?.message ?? hosted.clockAdvice);
+    slot.report(problem, member.snapshotError?.message ?? hosted.clockAdvice);
     if (quorum.reached && member.applied >= member.commit && !slot.hasJoined) {
       slot.hasJoined = true;
       this.#context.inBackground(this.#markComplete(slot));
@@ -140,21 +140,8 @@ export class GroupUpkeep {
 
   /** Compares a group's size with the limit, and requests a snapshot if it is near. */
   async reviewSize({ size, group }: HostedGroup): Promise<void> {
-    const { settings, index } = this.#context.deps;
-    const isShared = settings.sharesSizeLimit === true && index.size > 1;
-    size.review(isShared ? await this.#usageBeside(group.id) : noUsage);
-  }
-
-  /** Measures the other groups of the namespace. Only those that are loaded can be compacted. */
-  async #usageBeside(group: GroupId): Promise<Usage> {
-    let stored = await this.#context.deps.database.size(group);
-    let reclaimable = 0;
-    for (const { id, state } of this.#slots.values()) {
-      if (state.kind !== 'loaded') continue;
-      const { usage } = state.hosted.size;
-      if (id === group) stored -= usage.stored;
-      else reclaimable += usage.stored - usage.state;
-    }
-    return { stored: Math.max(0, stored), state: Math.max(0, stored - reclaimable) };
+    const others = await this.#sharedUsage.beside(group.id);
+    await size.measureIfNear(others);
+    if (group.status().stopped === null) size.review(others);
   }
 }

@@ -32,6 +32,8 @@ export interface GroupProblem {
   readonly cause: ProblemCause;
   /** A description and remedy for the operator's log. */
   readonly advice: string;
+  /** Replaces `advice` in the log, if that has a figure whose every change would be logged. */
+  readonly logLine?: string;
 }
 
 const leadershipRetryMs = 10_000;
@@ -153,8 +155,8 @@ export class HostedGroup {
   }
 
   get sizeProblem(): GroupProblem | null {
-    const advice = this.size.advice(this.staysWithServer);
-    return advice === null ? null : { cause: 'too-large', advice };
+    const explanation = this.size.explain(this.staysWithServer);
+    return explanation && { cause: 'too-large', ...explanation };
   }
 
   /** A description and remedy while the group time stands still (C16). The group can commit meanwhile. */

@@ -1,22 +1,30 @@
 /**
  * Enforces `maxGroupBytes` for one loaded group (K13). Near the limit, it compacts the store to one fresh snapshot, and
  * the size of that snapshot decides whether the server hosts the group. It counts the bytes of entries and snapshots,
- * because the size on disk includes deleted records and differs between stores.
+ * because the size on disk includes deleted records and differs between stores. All sizes here are without the bytes
+ * that `SessionExemption` exempts.
  */
 import type { Clock } from '../../../clock.ts';
-import { entryBytes, type Index, type NodeId } from '../../../core/types.ts';
+import { entryBytes, type Index, type NodeId, type Snapshot } from '../../../core/types.ts';
 import type { FeatureContext } from '../../../host/feature-context.ts';
 import type { GroupFeature } from '../../../host/feature.ts';
 import type { GroupReplica } from '../../../host/group-replica.ts';
 import { defaultSnapshotOptions } from '../../../member/snapshots/snapshot-options.ts';
 import type { MemberMessage } from '../../../transport/messages.ts';
 import type { ServerSettings } from '../catalog/server-settings.ts';
+import { describeBytes, logGroupSize, nearShare } from './limit-warnings.ts';
+import { SessionExemption } from './session-exemption.ts';
 
 export interface Usage {
   /** The bytes of the log and of all snapshots. */
   readonly stored: number;
   /** The part of them that compaction leaves. */
   readonly state: number;
+}
+
+interface OwnUsage extends Usage {
+  /** The bytes of sessions that `stored` omits. */
+  readonly exempt: number;
 }
 
 export const noUsage: Usage = { stored: 0, state: 0 };
@@ -40,12 +48,10 @@ interface Compaction {
   activeAt: number;
   /** The index that the snapshot must include; null until a leader is known. */
   target: Index | null;
-  /** The size of such a snapshot, which its first chunk reveals. */
+  /** The size of such a snapshot, which the chunk with the start of its sessions reveals. */
   offeredBytes: number | null;
 }
 
-/** The share of the limit from which a store is compacted, and from which a state causes a warning. */
-const nearShare = 3 / 4;
 /** Below the limit, a compaction must be able to free this share of it. */
 const worthwhileShare = 1 / 8;
 /** The multiple of the limit that a store may reach while a slow compaction is in progress. */
@@ -55,12 +61,10 @@ const patienceMs = 30_000;
 /** More than the log that a leader retains after a snapshot. */
 const tailBytes = 2 * defaultSnapshotOptions.bytes;
 
-const megabytes = (bytes: number): string => `${Math.ceil(bytes / 1e6)} MB`;
-
 /**
- * The verdict starts as `fits` or `suspended`, and changes only when a compaction concludes, to `fits` or `too-large`.
- * A compaction concludes when the store has a snapshot that includes its target, when an offered one is too large, or
- * when it runs out of patience.
+ * `assess` sets the verdict to `fits` or `suspended`. It then changes only when a compaction concludes, to `fits` or
+ * `too-large`. A compaction concludes when the store has a measured snapshot that includes its target, when an offered
+ * one is too large, or when it runs out of patience.
  *
  * Invariants:
  *
@@ -71,7 +75,8 @@ const megabytes = (bytes: number): string => `${Math.ceil(bytes / 1e6)} MB`;
 export class SizeLimit implements GroupFeature {
   readonly #init: SizeLimitInit;
   readonly #limit: number;
-  #verdict: Verdict;
+  readonly #sessions: SessionExemption;
+  #verdict: Verdict = { kind: 'fits' };
   #compaction: Compaction | null = null;
   #compactAt = Number.NEGATIVE_INFINITY;
   /** The stored bytes from which a group that was handed over replicates no further. */
@@ -83,11 +88,28 @@ export class SizeLimit implements GroupFeature {
     const limit = settings.maxGroupBytes;
     this.#init = init;
     this.#limit = limit;
-    const { stored, state } = this.usage;
-    const bytes = Math.max(handedOverBytes, stored > ceilingFactor * limit ? stored : state);
-    this.#verdict = bytes > limit ? { kind: 'suspended', bytes } : { kind: 'fits' };
+    this.#sessions = new SessionExemption(limit);
     // The server may hold a vote that the group needs. After so much growth, the group evidently runs without it.
     this.#allowance = handedOverBytes > limit ? handedOverBytes + limit : null;
+  }
+
+  /** Sets the first verdict. Call it once, before anything reads the verdict. */
+  async assess(): Promise<void> {
+    await this.measureIfNear(noUsage);
+    const { stored, state } = this.usage;
+    const bytes = Math.max(this.#init.handedOverBytes ?? 0, stored > ceilingFactor * this.#limit ? stored : state);
+    if (bytes > this.#limit) this.#verdict = { kind: 'suspended', bytes };
+  }
+
+  /** Calls `measureSessions`, unless the store is far below the limit even with them. */
+  async measureIfNear(others: Usage): Promise<void> {
+    const { stored, exempt } = this.usage;
+    if (stored + exempt + others.stored > nearShare * this.#limit) await this.measureSessions();
+  }
+
+  /** Measures the sessions of the snapshots that are new, which makes `usage` exact. */
+  measureSessions(): Promise<void> {
+    return this.#sessions.measure(this.#member.storage);
   }
 
   get #member(): GroupReplica['member']['components'] {
@@ -98,18 +120,17 @@ export class SizeLimit implements GroupFeature {
     return this.#verdict;
   }
 
-  /** Returns why the server does not host the group; null if it does. */
-  advice(staysWithServer: boolean): string | null {
+  /** Returns why the server does not host the group; null if it does. The line for the log omits the changing size. */
+  explain(staysWithServer: boolean): { readonly advice: string; readonly logLine: string } | null {
     if (this.#verdict.kind === 'fits') return null;
     const effect = staysWithServer ? 'its commands are delayed' : 'it continues in its browsers only';
-    return (
-      `this server stores up to ${megabytes(this.#limit)} per group, and this group has ` +
-      `${megabytes(this.#verdict.bytes)}: ${effect}, until its state shrinks or the server ` +
-      'is started with a larger --max-group-mb (maxGroupBytes)'
-    );
+    const withSize = (size: string): string =>
+      `this server stores up to ${describeBytes(this.#limit)} per group, and this group has ${size}: ${effect}, ` +
+      'until its state shrinks or the server is started with a larger --max-group-mb (maxGroupBytes)';
+    return { advice: withSize(describeBytes(this.#verdict.bytes)), logLine: withSize('more') };
   }
 
-  get usage(): Usage {
+  get usage(): OwnUsage {
     const { raft, storage } = this.#member;
     const { startIndex: start, lastTerm: term, lastIndex } = raft;
     if (this.#log.start !== start || this.#log.term !== term) this.#log = { start, term, last: start, bytes: 0 };
@@ -117,12 +138,15 @@ export class SizeLimit implements GroupFeature {
       const entry = raft.entryAt(++this.#log.last);
       if (entry !== undefined) this.#log.bytes += entryBytes(entry);
     }
-    const state = raft.snapshot?.bytes ?? 0;
-    return { stored: this.#log.bytes + (storage.retention?.bytes ?? state), state };
+    const { snapshot } = raft;
+    const state = snapshot === null ? 0 : snapshot.bytes - this.#sessions.inSnapshot(snapshot);
+    const exempt = this.#sessions.inStore(storage);
+    return { stored: this.#log.bytes + (storage.retention?.bytes ?? state) - exempt, state, exempt };
   }
 
   /**
-   * Advances the compaction, and updates the verdict and the warning. Call it about once per second.
+   * Advances the compaction, and updates the verdict and the warning. Call it about once per second, after
+   * `measureIfNear`.
    * @param others the usage of the other groups that count toward the same limit
    */
   review(others: Usage): void {
@@ -137,17 +161,23 @@ export class SizeLimit implements GroupFeature {
     }
     if (this.#compaction !== null) this.#advance(this.#compaction, others);
     if (this.#verdict.kind !== 'fits') return;
-    const warning =
-      `its state takes over ${100 * nearShare}% of --max-group-mb (maxGroupBytes). Shrink the state or raise that ` +
-      `limit: the server does not host a group above ${megabytes(this.#limit)}`;
-    const isNear = state + others.state > nearShare * this.#limit;
-    settings.logProblem(`size of group ${context.record.group}`, isNear ? warning : null);
+    const { snapshot } = this.#member.raft;
+    if (snapshot === null || this.#isKnown(snapshot, others, nearShare)) {
+      logGroupSize(settings, context.record.group, state + others.state);
+    }
+  }
+
+  /** Returns whether it is certain on which side of a share of the limit a snapshot is. */
+  #isKnown(snapshot: Snapshot, others: Usage, share: number): boolean {
+    return this.#sessions.isMeasured(snapshot) || snapshot.bytes + others.state <= share * this.#limit;
   }
 
   #advance(compaction: Compaction, others: Usage): void {
     const { stored, state } = this.usage;
     const target = (compaction.target ??= this.#leadersCommit);
-    if (target !== null && (this.#member.raft.snapshot?.index ?? 0) >= target) {
+    const { snapshot } = this.#member.raft;
+    const isKnown = snapshot === null || this.#isKnown(snapshot, others, 1);
+    if (target !== null && (snapshot?.index ?? 0) >= target && isKnown) {
       this.#conclude(state + others.state);
       return;
     }
@@ -193,8 +223,15 @@ export class SizeLimit implements GroupFeature {
     if (raft.appliedIndex >= target) driver.react(() => snapshots.take());
     // This makes the leader replace the snapshot from which the server would catch up, and reveals the new one's size.
     else if (offeredBytes === null && to !== null) {
-      transport.send(to, { kind: 'CopySnapshot', from, to, after: target - 1, held: null }, 'control');
+      transport.send(to, { kind: 'CopySnapshot', from, to, after: target - 1, held: this.#unmeasuredOffer }, 'control');
     }
+  }
+
+  /** The position in an offered snapshot at which its sessions can be measured; null if no offer needs that. */
+  get #unmeasuredOffer(): { readonly id: string; readonly offset: number } | null {
+    const { offer } = this.#sessions;
+    const offset = offer?.wantedAt ?? null;
+    return offer === null || offset === null ? null : { id: offer.snapshot.id, offset };
   }
 
   #conclude(bytes: number): void {
@@ -208,20 +245,22 @@ export class SizeLimit implements GroupFeature {
   /** Notes the size of an offered snapshot, and drops the data that a group may not add after its handover. */
   acceptMessage(message: MemberMessage): boolean {
     const compaction = this.#compaction;
-    if (compaction === null && this.#allowance === null) return true;
     const { kind } = message;
+    const isChunk = kind === 'SnapshotCopy' || kind === 'InstallSnapshot' || kind === 'CommittedSnapshot';
+    const offeredBytes = isChunk ? this.#sessions.offered(message) : null;
+    if (compaction === null && this.#allowance === null) return true;
     const { raft } = this.#member;
     if (kind === 'Heartbeat') {
       // A response would start the transfer of an outdated snapshot, and dropping that spends the send budget (R23).
       const mayFit = (compaction?.offeredBytes ?? Infinity) <= this.#limit;
       return mayFit || this.#allowance === null || raft.role === 'leader';
     }
-    const isChunk = kind === 'SnapshotCopy' || kind === 'InstallSnapshot' || kind === 'CommittedSnapshot';
     const hasEntries = (kind === 'AppendEntries' || kind === 'CommittedEntries') && message.entries.length > 0;
     if (!isChunk && !hasEntries) return true;
-    const isOversized = isChunk && message.snapshot.bytes > this.#limit;
-    if (isChunk && compaction?.offeredBytes === null && message.snapshot.index >= (compaction.target ?? Infinity)) {
-      compaction.offeredBytes = message.snapshot.bytes;
+    const isOversized = offeredBytes !== null && offeredBytes > this.#limit;
+    const isFresh = isChunk && message.snapshot.index >= (compaction?.target ?? Infinity);
+    if (isFresh && offeredBytes !== null && compaction?.offeredBytes === null) {
+      compaction.offeredBytes = offeredBytes;
       if (this.#allowance !== null && !isOversized) this.#allowance = this.usage.stored + 2 * this.#limit + tailBytes;
     }
     const isLedByPeer = kind === 'AppendEntries' || kind === 'InstallSnapshot' || this.#leader !== null;

@@ -68,6 +68,8 @@ interface Source {
   log: CommittedState | null;
   /** The most that any download has received. One that fails and starts again makes no progress up to there. */
   mostBytes: number;
+  /** Whether a download has exceeded the size limit. No further one starts. */
+  isTooLarge?: true;
   askedAt: number;
   progressAt: number;
   linkedAt: number;
@@ -257,7 +259,7 @@ export class LogCollection {
     const older: AdmittedLink[] = [];
     for (const source of this.#sources.values()) {
       const { peer, log, askedAt } = source;
-      if (peer === null || log !== null || source.mostBytes > this.#deps.settings.maxGroupBytes) continue;
+      if (peer === null || log !== null || source.isTooLarge) continue;
       if (!sendsWholeLog(peer)) older.push(peer);
       else if (this.#elapsedMs - askedAt >= retryMs && peer.link.progress?.()?.isReceiving !== true) this.#ask(source);
     }
@@ -287,7 +289,7 @@ export class LogCollection {
         source.mostBytes = download.receivedBytes;
         source.progressAt = this.#elapsedMs;
       }
-      if (source.mostBytes > this.#deps.settings.maxGroupBytes) this.#skipTooLarge(source);
+      if (source.isTooLarge ?? download.exceeds(this.#deps.settings.maxGroupBytes)) this.#skipTooLarge(source);
       else if (download.next === null) source.log = download.finish();
       else this.#ask(source);
     } catch {
@@ -298,6 +300,7 @@ export class LogCollection {
 
   #skipTooLarge(source: Source): void {
     source.download = null;
+    source.isTooLarge = true;
     if (this.skipped.has(source.device)) return;
     this.skipped.add(source.device);
     const problem = `the log of device ${source.device} exceeds the size limit of a group, and is left out`;

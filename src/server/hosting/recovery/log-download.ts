@@ -2,6 +2,7 @@
 import type { Entry, Index } from '../../../core/types.ts';
 import { concatenate } from '../../../encoding/concatenate.ts';
 import { crc32c } from '../../../encoding/crc32c.ts';
+import { exemptBytes, SessionMeter } from '../../../machine/snapshot-size.ts';
 import { type CommittedState, logUpTo } from '../../../storage/cross-tab-database.ts';
 import type { LogPart, LogRequest } from '../../../transport/messages.ts';
 import { commonIndex, decodeEntries, endOf, type LogOutline, outlineOf } from '../../../features/recovery/log-parts.ts';
@@ -18,11 +19,13 @@ export class LogDownload {
   readonly #sharedIndex: Index;
   readonly #entries: Entry[] = [];
   readonly #chunks: Uint8Array[] = [];
+  readonly #sessions: SessionMeter | null;
   #snapshotBytes = 0;
   receivedBytes = 0;
 
   constructor(outline: LogOutline, known: readonly CommittedState[]) {
     this.#outline = outline;
+    this.#sessions = outline.snapshot && new SessionMeter(outline.snapshot);
     this.#sharedIndex = outline.start.index;
     for (const log of known) {
       const common = commonIndex(outline, outlineOf(log.state));
@@ -31,6 +34,11 @@ export class LogDownload {
       this.base = log;
       this.#sharedIndex = common;
     }
+  }
+
+  /** Returns whether the received bytes exceed a size limit, which exempts sessions (K13). */
+  exceeds(limit: number): boolean {
+    return this.receivedBytes - exemptBytes(this.#sessions?.sessionBytes(this.#snapshotBytes) ?? 0, limit) > limit;
   }
 
   /** The part to request next; null when the log is complete. */
@@ -54,6 +62,7 @@ export class LogDownload {
       for (const entry of decodeEntries(data, at, this.#outline)) this.#entries.push(entry);
     } else {
       this.#chunks.push(data.slice());
+      this.#sessions?.add(at, data);
       this.#snapshotBytes += data.length;
     }
     return true;
