@@ -1,0 +1,100 @@
+/** The worker thread of `limits.long.test.ts`: scripted runs of the real server in virtual time. */
+import assert from 'node:assert/strict';
+import { parentPort } from 'node:worker_threads';
+import { Dice } from '../../../toolkit/world/dice.ts';
+import { Scheduler } from '../../../toolkit/world/scheduler.ts';
+import { useGlobals } from '../world/globals.ts';
+import { HostedSite, type Page, type SiteInit } from './hosted-site.ts';
+
+export interface LimitsRun extends SiteInit {
+  readonly script: keyof typeof scripts;
+  readonly visits?: number;
+  /** The number of invites, which a snapshot has before its sessions. */
+  readonly invites?: number;
+}
+
+const tooLarge = 'stores up to';
+
+const isDropped = ({ board }: Page): boolean => board.status().server?.problem?.includes(tooLarge) === true;
+
+const snapshotBytesIn = (site: HostedSite, { board }: Page): number =>
+  site.deps.host.replicaOf(board.id)?.member.components.raft.snapshot?.bytes ?? 0;
+
+const scripts = {
+  /** A board of a tenth of the limit gets visits whose sessions take several times the limit. */
+  async visited(site: HostedSite, { settings: { maxGroupBytes }, visits = 0 }: LimitsRun): Promise<void> {
+    const page = await site.createHosted();
+    await page.write('card', maxGroupBytes / 10);
+    await page.visit(visits, (3.4 * maxGroupBytes) / visits);
+    await site.until(() => snapshotBytesIn(site, page) > 3 * maxGroupBytes);
+    await site.restart();
+    await page.write('last', 1);
+    await site.scheduler.sleep(60_000);
+    assert(page.isLedByServer);
+    await page.tab.close();
+    const newcomer = await site.join(page.board.invite);
+    await newcomer.write('new', 1);
+    assert.deepEqual(Object.keys(newcomer.board.state).sort(), ['card', 'last', 'new', 'visited']);
+    assert.deepEqual(site.server.journal, []);
+  },
+
+  /** The state has a few bytes, and the results in the sessions grow without end. */
+  async disguised(site: HostedSite, { settings: { maxGroupBytes } }: LimitsRun): Promise<void> {
+    const page = await site.createHosted();
+    const store = async (visits: number): Promise<void> => {
+      await page.visit(visits, maxGroupBytes / 10);
+      // Only a growing log makes the server copy a snapshot.
+      for (let i = 0; i < 20; i++) await page.write('padding', maxGroupBytes / 20);
+      await site.scheduler.sleep(45_000);
+    };
+    await store(40);
+    assert(page.isLedByServer && snapshotBytesIn(site, page) > 4 * maxGroupBytes);
+    await store(21);
+    await site.until(() => isDropped(page));
+    await site.scheduler.sleep(200_000);
+    assert(!page.isLedByServer);
+    assert.equal(site.linesWith(tooLarge).length, 1);
+  },
+
+  /** A board with more sessions than the limit is dropped for its state, which then shrinks. */
+  async dropped(site: HostedSite, { settings: { maxGroupBytes }, invites = 0 }: LimitsRun): Promise<void> {
+    const page = await site.createHosted();
+    for (let i = 0; i < invites; i++) await page.tab.run(() => page.board.invites.create({ role: 'reader' }));
+    const [header] = page.board.control.replica().member.components.machine.shared();
+    assert(invites === 0 || Number(header?.length) > 62_000, `the header has ${header?.length} bytes`);
+    await page.visit(30, maxGroupBytes / 10);
+    for (const card of 'abcdef') {
+      await page.write(card, maxGroupBytes / 5);
+      await site.scheduler.sleep(15_000);
+    }
+    await site.until(() => isDropped(page));
+    const storedBytes = async (): Promise<number> =>
+      Number(await site.server.serving?.request(() => site.deps.database.size(page.board.id)));
+    const before = await storedBytes();
+    for (const card of 'abc') {
+      await page.write(card, maxGroupBytes / 4);
+      await site.scheduler.sleep(70_000);
+    }
+    assert(!page.isLedByServer && (await storedBytes()) < before + 2 * maxGroupBytes);
+    assert.deepEqual([site.linesWith('over 75%').length, site.linesWith(tooLarge).length], [1, 1]);
+    for (const card of 'abcde') await page.write(card, 0);
+    await site.until(() => page.isLedByServer && site.server.advice.size === 0);
+    await site.scheduler.sleep(100_000);
+    assert(page.isLedByServer && snapshotBytesIn(site, page) > 3 * maxGroupBytes);
+  },
+};
+
+/** Resolves with null, or with the text of the script's error. */
+async function play(run: LimitsRun): Promise<string | null> {
+  const scheduler = new Scheduler();
+  useGlobals(scheduler, new Dice(1, 0));
+  const outcomes: (string | null)[] = [];
+  void scripts[run.script](new HostedSite(scheduler, run), run).then(
+    () => outcomes.push(null),
+    (error: unknown) => outcomes.push(String((error as Error).stack)),
+  );
+  await scheduler.run(() => outcomes.length > 0 || scheduler.now > 10_000_000);
+  return outcomes.length > 0 ? (outcomes[0] ?? null) : 'the script did not end';
+}
+
+parentPort?.on('message', (run: LimitsRun) => void play(run).then((result) => parentPort?.postMessage(result)));
