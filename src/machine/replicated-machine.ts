@@ -247,6 +247,11 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     }
   }
 
+  /** The number of sessions and the size of their outcomes, from which a server estimates its memory. */
+  get sessionUsage(): Pick<Sessions, 'size' | 'outcomeBytes'> {
+    return this.#sessions;
+  }
+
   /** Each session, with the sequence number of its last proposal that took effect. */
   get sessionProgress(): Sessions['progress'] {
     return this.#sessions.progress;

@@ -19,6 +19,7 @@ const statuses = {
   full: 413,
   invalid: 400,
   recovering: 503,
+  unavailable: 503,
   'one-group': 409,
   deleted: 410,
 } as const;

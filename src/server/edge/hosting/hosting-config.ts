@@ -4,6 +4,7 @@ import type { SuggestCommand } from '../../hosting/catalog/server-settings.ts';
 import { configOf as edgeConfigOf, type EdgeConfig, edgeValidators } from '../edge-config.ts';
 import { configOf as signalingConfigOf, type SignalingConfig, signalingValidators } from '../signaling/config.ts';
 import type { HostingWorkerOptions } from './hosting-options.ts';
+import { withLimitsOnce } from './limit-log.ts';
 
 type Options = HostingWorkerOptions<unknown>;
 
@@ -17,6 +18,8 @@ export const serverPath = '/signaling';
 const forgetEmptyAfterMs = 7 * 86_400_000;
 /** A tenth of the usual log: all loaded groups share 128 MB of memory, and loading one is billed for each entry. */
 const compaction = { entries: 1000, trailingEntries: 100 };
+/** Of the object's 128 MB. The rest is for the code, the connections and garbage. 50 groups with full logs fit. */
+const maxMemoryBytes = 64e6;
 
 /** This Worker has no backend, so the log suggests what a page can do. */
 const suggest: SuggestCommand = (operation) =>
@@ -38,6 +41,14 @@ export function hostingConfigOf(given: Options): HostingConfig {
   const edge = edgeConfigOf({ url: serverPath, maxGroups, maxGroupBytes, hibernateAfterMs });
   // A connection is closed after two to three silent intervals.
   const signaling = { ...config.signaling, pingMs: config.silentMs / 2 };
-  const settings = { ...edge.settings, suggest, sharesSizeLimit: false, forgetEmptyAfterMs, compaction };
-  return { ...config, edge: { ...edge, signaling, settings } };
+  const settings = {
+    ...edge.settings,
+    suggest,
+    sharesSizeLimit: false,
+    forgetEmptyAfterMs,
+    compaction,
+    maxMemoryBytes,
+  };
+  const log = withLimitsOnce(edge.log, config.logProblem);
+  return { ...config, edge: { ...edge, signaling, settings, log } };
 }

@@ -31,6 +31,8 @@ export interface ServerSettings {
    * Whether that limit applies to all groups of the namespace together. The store must then report their total size.
    */
   readonly sharesSizeLimit?: boolean;
+  /** The estimated memory that the loaded groups may take together. See `MemoryBudget`. Default: no limit. */
+  readonly maxMemoryBytes?: number;
   /** The size of the log entries by which a change feed may lag. See `feedLimitOf` for the default. */
   readonly maxFeedBytes?: number | undefined;
   /** The entries between two snapshots, and those that compaction retains. The simulation lowers them. */

@@ -8,8 +8,11 @@ import type { HostingContext } from './hosting-context.ts';
 export type SlotState =
   | { readonly kind: 'loading'; readonly done: Promise<HostedGroup | null> }
   | { readonly kind: 'loaded'; readonly hosted: HostedGroup }
-  /** Loading failed or the member stopped. The group is not loaded again before `retryAt`. */
-  | { readonly kind: 'failed'; readonly retryAt: number }
+  /**
+   * Loading failed or the member stopped. The group is not loaded again before `retryAt`. If it `isDeferred`, it waits
+   * for memory instead.
+   */
+  | { readonly kind: 'failed'; readonly retryAt: number; readonly isDeferred?: true }
   /** A restore, recovery or deletion is changing the group's store. */
   | { readonly kind: 'locked'; readonly done: Promise<unknown> };
 
@@ -42,6 +45,8 @@ export class GroupSlot {
   firstSignInAt: number | null = null;
   /** The number of consecutive errors. The slot of a retry inherits it. */
   errors = 0;
+  /** The memory that the group took when it was unloaded for lack of it. The slot of a retry inherits it. */
+  memoryBytes: number | null = null;
   readonly #createdAt: number;
 
   constructor(context: HostingContext, id: GroupId, entry: IndexEntry = noEntry) {
@@ -68,6 +73,11 @@ export class GroupSlot {
   get isVisited(): boolean {
     const isInTopic = this.entry.topics.some((topic) => this.#context.deps.topics.clients(topic) > 0);
     return isInTopic || (this.state.kind === 'loaded' && this.state.hosted.hasPeers);
+  }
+
+  /** Whether the group waits for memory. See `MemoryBudget`. */
+  get isDeferred(): boolean {
+    return this.state.kind === 'failed' && this.state.isDeferred === true;
   }
 
   /** Sets or clears the group's problem, and logs it. Without one, it logs `warning`. */

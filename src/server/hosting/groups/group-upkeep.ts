@@ -40,13 +40,18 @@ export class GroupUpkeep {
   /** Maintains a loaded group. Call it about once per second. */
   tick(slot: GroupSlot, hosted: HostedGroup, status: GroupStatus, pin: Pin | null): void {
     const { clock, settings } = this.#context.deps;
-    // Unloading between a page's attempts to sign in would restart the grace period of the recovery each time.
-    const awaitsSignIn = clock.now() < slot.signInExpectedUntil;
-    const isIdle = clock.now() - slot.visitedAt >= settings.closeAfterMs && pin === null && !awaitsSignIn;
+    const isIdle = clock.now() - slot.visitedAt >= settings.closeAfterMs;
     this.#context.inBackground(hosted.feeds.save());
-    if (isIdle && !hosted.isDamaged && !hosted.intake.isStoring) void this.#unloadIdle(slot, hosted, status);
+    if (isIdle && this.mayUnload(slot, hosted, pin)) void this.unloadUnvisited(slot, hosted, status);
     else this.#maintain(slot, hosted, status, pin);
     if (slot.hasJoined) this.#context.inBackground(this.saveCheckpoint(slot, hosted));
+  }
+
+  /** Returns false while something other than a visitor needs the group to stay loaded. */
+  mayUnload(slot: GroupSlot, hosted: HostedGroup, pin: Pin | null): boolean {
+    // Unloading between a page's attempts to sign in would restart the grace period of the recovery each time.
+    const awaitsSignIn = this.#context.deps.clock.now() < slot.signInExpectedUntil;
+    return pin === null && !awaitsSignIn && !hosted.isDamaged && !hosted.intake.isStoring;
   }
 
   #maintain(slot: GroupSlot, hosted: HostedGroup, status: GroupStatus, pin: Pin | null): void {
@@ -109,7 +114,7 @@ export class GroupUpkeep {
    * Unloads an idle group, unless a page arrives meanwhile. If the server leads with a quorum, it first demotes the
    * offline voters, or the group would wait for them after the next load.
    */
-  async #unloadIdle(slot: GroupSlot, hosted: HostedGroup, { quorum }: GroupStatus): Promise<void> {
+  async unloadUnvisited(slot: GroupSlot, hosted: HostedGroup, { quorum }: GroupStatus): Promise<void> {
     if (quorum.reached) await hosted.handOver();
     if (!slot.isVisited) hosted.group.close();
   }

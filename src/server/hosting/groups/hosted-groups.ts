@@ -11,6 +11,7 @@ import { GroupSlot, noEntry, retryMs } from './group-slot.ts';
 import { GroupUpkeep, type Pin } from './group-upkeep.ts';
 import type { GroupProblem, HostedGroup, ProblemCause } from './hosted-group.ts';
 import { HostingContext, type HostingDeps } from './hosting-context.ts';
+import { MemoryBudget, type Unloader } from './memory-budget.ts';
 
 const tickMs = 1000;
 
@@ -19,7 +20,8 @@ const tickMs = 1000;
  *
  * - `loading`: callers of `load` share the one attempt, which ends as `loaded` or `failed`.
  * - `loaded`: the server's member runs. If it is closed or recovered, the slot is dropped. Any other stop is a failure.
- * - `failed`: `load` returns null until the slot is dropped, normally by the first tick after `retryAt`.
+ * - `failed`: `load` returns null until the slot is dropped, normally by the first tick after `retryAt`. A
+ *   group that `MemoryBudget` has deferred stays in this state until there is room, or its pages have left.
  * - `locked`: `whileUnloaded` is changing the store. Loads and other changes wait, and the slot is dropped afterwards.
  *
  * Invariants:
@@ -32,6 +34,8 @@ export class HostedGroups {
   readonly #context: HostingContext;
   readonly #loader: GroupLoader;
   readonly #upkeep: GroupUpkeep;
+  /** Null if the server has no `maxMemoryBytes`. */
+  readonly memory: MemoryBudget | null;
   readonly #slots = new Map<GroupId, GroupSlot>();
   readonly #stopTicking: () => void;
   /** The groups that must stay loaded without pages, once for each active `whileLoaded` call. */
@@ -50,6 +54,13 @@ export class HostedGroups {
     this.#context = new HostingContext(deps);
     this.#loader = new GroupLoader(this.#context);
     this.#upkeep = new GroupUpkeep(this.#context, this.#slots);
+    const { maxMemoryBytes } = deps.settings;
+    const unloader: Unloader = {
+      mayUnload: (slot, hosted) => this.#upkeep.mayUnload(slot, hosted, this.#pinOf(slot.id)),
+      unloadUnvisited: (slot, hosted) => this.#upkeep.unloadUnvisited(slot, hosted, hosted.group.status()),
+    };
+    this.memory =
+      maxMemoryBytes === undefined ? null : new MemoryBudget(this.#context, this.#slots, unloader, maxMemoryBytes);
     this.#stopTicking = deps.clock.every(tickMs, () => this.#tick());
   }
 
@@ -87,6 +98,10 @@ export class HostedGroups {
     return this.#slots.has(id);
   }
 
+  isDeferred(id: GroupId): boolean {
+    return this.#slots.get(id)?.isDeferred === true;
+  }
+
   problemOf(id: GroupId): GroupProblem | null {
     return this.#slots.get(id)?.problem ?? null;
   }
@@ -120,11 +135,15 @@ export class HostedGroups {
     return state.kind === 'loading' ? state.done : state.kind === 'loaded' ? state.hosted : null;
   }
 
-  #startLoading(id: GroupId, invite: GroupInvite | null, errors = 0): GroupSlot {
+  /** @param failed the slot of the attempt that this one retries */
+  #startLoading(id: GroupId, invite: GroupInvite | null, failed?: GroupSlot): GroupSlot {
     const slot = new GroupSlot(this.#context, id);
-    slot.errors = errors;
+    slot.errors = failed?.errors ?? 0;
+    slot.memoryBytes = failed?.memoryBytes ?? null;
     this.#slots.set(id, slot);
-    const done = this.#loader.load(slot, invite, (reason) => this.#stopped(slot, reason));
+    const load = (): Promise<HostedGroup | null> =>
+      this.#loader.load(slot, invite, (reason) => this.#stopped(slot, reason));
+    const done = this.memory?.admit(slot, load) ?? load();
     slot.state = { kind: 'loading', done };
     // A backend that has caused this load may be gone by the first tick.
     this.#context.inBackground(done.then((hosted) => (hosted === null ? undefined : this.#upkeep.reviewSize(hosted))));
@@ -155,7 +174,7 @@ export class HostedGroups {
     if (!slot.isVisited) {
       if (slot.problem?.cause === 'needs-restore') slot.report(null);
     } else if (!this.#context.isClosing) {
-      this.#startLoading(slot.id, invite, slot.state.kind === 'failed' ? slot.errors : 0);
+      this.#startLoading(slot.id, invite, slot.state.kind === 'failed' ? slot : undefined);
     }
   }
 
@@ -240,22 +259,31 @@ export class HostedGroups {
     this.#context.inBackground(refreshed);
   }
 
+  #pinOf(group: GroupId): Pin | null {
+    let found: Pin | null = null;
+    for (const { id, pin } of this.#pins) if (id === group && found !== 'recovery') found = pin;
+    return found;
+  }
+
+  #awaitsMemory(slot: GroupSlot): boolean {
+    return slot.isDeferred && slot.isVisited && this.memory?.takeRoomFor(slot) === false;
+  }
+
   #tick(): void {
     const { clock, settings, database } = this.#context.deps;
     const now = clock.now();
     this.storageProblem = database.problem;
     for (const id of [...this.#unrefreshed]) this.recordChanged(id);
-    const pins = new Map<GroupId, Pin>();
-    for (const { id, pin } of this.#pins) if (pins.get(id) !== 'recovery') pins.set(id, pin);
+    this.memory?.tick();
     for (const [id, slot] of [...this.#slots]) {
       const { state } = slot;
       if (slot.isVisited) slot.visitedAt = now;
-      if (state.kind === 'failed' && now >= state.retryAt) void this.#retry(slot);
+      if (state.kind === 'failed' && now >= state.retryAt && !this.#awaitsMemory(slot)) void this.#retry(slot);
       if (state.kind !== 'loaded') continue;
       const status = state.hosted.group.status();
       // All groups share the database.
       this.storageProblem ??= status.storageProblem ?? null;
-      this.#upkeep.tick(slot, state.hosted, status, pins.get(id) ?? null);
+      this.#upkeep.tick(slot, state.hosted, status, this.#pinOf(id));
     }
     settings.logProblem('data', this.storageProblem);
   }

@@ -130,18 +130,24 @@ export class SizeLimit implements GroupFeature {
     return { advice: withSize(describeBytes(this.#verdict.bytes)), logLine: withSize('more') };
   }
 
-  get usage(): OwnUsage {
-    const { raft, storage } = this.#member;
+  /** The bytes of the entries in the log. */
+  get logBytes(): number {
+    const { raft } = this.#member;
     const { startIndex: start, lastTerm: term, lastIndex } = raft;
     if (this.#log.start !== start || this.#log.term !== term) this.#log = { start, term, last: start, bytes: 0 };
     while (this.#log.last < lastIndex) {
       const entry = raft.entryAt(++this.#log.last);
       if (entry !== undefined) this.#log.bytes += entryBytes(entry);
     }
+    return this.#log.bytes;
+  }
+
+  get usage(): OwnUsage {
+    const { raft, storage } = this.#member;
     const { snapshot } = raft;
     const state = snapshot === null ? 0 : snapshot.bytes - this.#sessions.inSnapshot(snapshot);
     const exempt = this.#sessions.inStore(storage);
-    return { stored: this.#log.bytes + (storage.retention?.bytes ?? state) - exempt, state, exempt };
+    return { stored: this.logBytes + (storage.retention?.bytes ?? state) - exempt, state, exempt };
   }
 
   /**
@@ -150,21 +156,31 @@ export class SizeLimit implements GroupFeature {
    * @param others the usage of the other groups that count toward the same limit
    */
   review(others: Usage): void {
-    const { clock, settings, context } = this.#init;
-    const now = clock.now();
+    const { settings, context } = this.#init;
     const { stored, state } = this.usage;
     const total = stored + others.stored;
     const isWorthwhile = total > nearShare * this.#limit && stored - state >= worthwhileShare * this.#limit;
     const isDue = isWorthwhile || total > this.#limit || this.#verdict.kind !== 'fits';
-    if (isDue && now >= this.#compactAt) {
-      this.#compaction ??= { startedAt: now, activeAt: now, target: null, offeredBytes: null };
-    }
+    if (isDue) this.#compactUnlessPaused();
     if (this.#compaction !== null) this.#advance(this.#compaction, others);
     if (this.#verdict.kind !== 'fits') return;
     const { snapshot } = this.#member.raft;
     if (snapshot === null || this.#isKnown(snapshot, others, nearShare)) {
       logGroupSize(settings, context.record.group, state + others.state);
     }
+  }
+
+  /** Starts a compaction to free memory, if the log has grown since the snapshot. Returns whether one is running. */
+  requestCompaction(): boolean {
+    const { commit, snapshot } = this.#member.raft;
+    if (commit > (snapshot?.index ?? 0)) this.#compactUnlessPaused();
+    return this.#compaction !== null;
+  }
+
+  #compactUnlessPaused(): void {
+    const now = this.#init.clock.now();
+    if (now >= this.#compactAt)
+      this.#compaction ??= { startedAt: now, activeAt: now, target: null, offeredBytes: null };
   }
 
   /** Returns whether it is certain on which side of a share of the limit a snapshot is. */

@@ -11,7 +11,7 @@ import type { ServerDeps } from '../groups/server-deps.ts';
 
 /** Why the server cannot host a group at the moment. The page shows the message and retries later. */
 export interface KeepRefusal {
-  readonly code: 'too-many-groups' | 'full' | 'invalid' | 'recovering' | 'deleted' | 'one-group';
+  readonly code: 'too-many-groups' | 'full' | 'invalid' | 'recovering' | 'deleted' | 'one-group' | 'unavailable';
   readonly message: string;
 }
 
@@ -29,6 +29,10 @@ const otherSecret: KeepRefusal = {
   message: 'this server already hosts this group id with a different secret',
 };
 const replaced: KeepRefusal = { code: 'one-group', message: 'it has expired, and a new group has taken its namespace' };
+const noMemory: KeepRefusal = {
+  code: 'unavailable',
+  message: 'it has too many groups open at the moment, and continues when others close',
+};
 const awaited = 'the server has lost its data, and its operator has not restored the backup yet';
 const lost =
   'the server has lost or deleted its copy, and is recovering the group from the newest one that it can find';
@@ -65,6 +69,8 @@ export class GroupRegistration {
     const isNewKey = key !== undefined && key !== noInviteKey && key !== record?.keys?.cameBy;
     const given = { access, ...((record === null || isNewKey) && key && { key }) };
     let hosted = await groups.load(id, given);
+    // A group without a record is loaded only with its invite, so its page has to register it again.
+    if (record !== null && groups.isDeferred(id)) return noMemory;
     const needsInvite = hosted === null ? record === null || isNewKey : hosted.isEmpty && isNewKey;
     if (needsInvite && (await database.group(id))?.keys?.cameBy !== (key ?? null)) {
       await groups.whileUnloaded(id, () => this.#storeInvite(id, given), given);
@@ -76,6 +82,7 @@ export class GroupRegistration {
     if (problem?.cause === 'too-large') return { code: 'full', message: problem.advice };
     if (hosted === null) {
       if (entry !== null && !isIncomplete(entry) && (await database.group(id)) === null) await index.remove(id);
+      if (groups.isDeferred(id)) return noMemory;
       return { code: 'full', message: 'this server cannot store the group now: its log has the reason' };
     }
     if (hosted.group.status().quorum.reached) return null;
@@ -137,6 +144,7 @@ export class GroupRegistration {
       const scope = owner === null ? '' : ' per token';
       return { code: 'too-many-groups', message: `this server hosts up to ${settings.maxGroups} groups${scope}` };
     }
+    if (this.#deps.groups.memory?.refusesNewGroup() === true) return noMemory;
     // Write the index entry before the group. A crash in between leaves an orphaned entry, which the next start
     // removes.
     return (await index.addIf(() => !index.isBackendName, { group, access }, { owner, usedAt: null })) ? null : refusal;
