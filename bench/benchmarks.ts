@@ -146,6 +146,11 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     missing: missingWorkerd,
     load: async () => (await import('./hosting/hosting.ts')).hosting,
   },
+  'hosting-crowd': {
+    about: 'Memory of a hosting Worker with 200 and 500 groups that write',
+    missing: missingWorkerd,
+    load: async () => (await import('./hosting/hosting-crowd.ts')).hostingCrowd,
+  },
   'hosting-cost': {
     about: "A hosting Worker's use of quotas for a visit, an idle tab and a command",
     missing: missingWorkerd,

@@ -68,6 +68,7 @@ const expected: Readonly<Record<string, readonly string[]>> = {
     'hosting.{no-page,short,longest-log,largest-state}.{live,waking.time,waking.read,waking.written}',
     'hosting.{short,longest-log,largest-state}.peak',
   ],
+  'hosting-crowd': ['hosting-crowd.2.{admitted,live,peak}'],
   'hosting-cost': [`hosting-cost.{visit,command,idle-minute}.${billed}`],
   'wan server-trips': ['wan.first-state.server/floor'],
   'wan webrtc-trips': ['wan.first-state.webrtc/floor'],
