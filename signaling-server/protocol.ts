@@ -55,6 +55,8 @@ export interface ServerMember {
   readonly run: string;
   /** Whether the host checks this connection's links against the account that `authorize` has returned. */
   readonly bindsLinks?: boolean;
+  /** The size up to which the host stores a group, in bytes. Absent before release 0.8. */
+  readonly maxGroupBytes?: number;
 }
 
 /** The receiver of the binary messages of one client connection. */

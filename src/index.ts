@@ -72,7 +72,7 @@ export type { GroupEvents } from './group/group-events.ts';
 export type { Group, RecoverOptions, SelectOptions } from './group/group.ts';
 export type { GroupCopy, Split } from './group/split.ts';
 export type { AwaitedOwner, AwaitedVoter, PendingUpgrade, Versions } from './group/versions.ts';
-export type { RoomNameOptions } from './group/group-init.ts';
+export type { GroupSize, RoomNameOptions } from './group/group-init.ts';
 export type { OneTabContext, OneTabJob } from './group/one-tab-jobs.ts';
 export type { ReadableStore } from './observable.ts';
 export type { Cause } from './group/cause.ts';

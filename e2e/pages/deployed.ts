@@ -71,6 +71,7 @@ const uses: Record<Exclude<keyof Counter, InternalMember>, (group: Counter) => u
   split: (group) => group.split,
   yieldToSurvivor: (group) => group.yieldToSurvivor(),
   dismissSplit: (group) => group.dismissSplit(),
+  size: (group) => group.size(),
   listCopies: (group) => group.listCopies(),
   presence: (group) => group.presence.set({ name: group.memberId }),
   users: (group) => group.users.linkDevice(),

@@ -145,7 +145,7 @@ export class ServerCore {
         return member !== undefined && hostOf(member) === database.host;
       },
       isOwner: () => index.hasBackendGroup,
-      identified: (self) => topics.announce(self, (send) => acceptor.share(send)),
+      identified: (self) => topics.announce(self, (send) => acceptor.share(send), settings.maxGroupBytes),
     });
     const folder = settings.backups && {
       ...settings.backups,

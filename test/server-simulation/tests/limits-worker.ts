@@ -17,6 +17,8 @@ const tooLarge = 'stores up to';
 
 const isDropped = ({ board }: Page): boolean => board.status().server?.problem?.includes(tooLarge) === true;
 
+const isRefused = ({ board }: Page): boolean => board.status().server?.problem?.includes('too many groups') === true;
+
 const snapshotBytesIn = (site: HostedSite, { board }: Page): number =>
   site.deps.host.replicaOf(board.id)?.member.components.raft.snapshot?.bytes ?? 0;
 
@@ -81,6 +83,81 @@ const scripts = {
     await site.until(() => page.isLedByServer && site.server.advice.size === 0);
     await site.scheduler.sleep(100_000);
     assert(page.isLedByServer && snapshotBytesIn(site, page) > 3 * maxGroupBytes);
+  },
+
+  /** More groups have pages than fit. Those that wait lose nothing, and take the places of groups without pages. */
+  async crowded(site: HostedSite): Promise<void> {
+    const loaded = (): number => site.deps.groups.groups.length;
+    const first = await site.createHosted();
+    await first.write('early', 300_000);
+    const { invite } = first.board;
+    await first.tab.close();
+    const pages: Page[] = [];
+    while (site.linesWith('it is full').length === 0) {
+      const page = await site.create();
+      pages.push(page);
+      await site.until(() => page.isLedByServer || isRefused(page));
+    }
+    const places = pages.length - 1;
+    assert.deepEqual([places > 3, loaded(), site.deps.groups.isInUse(first.board.id)], [true, places, false]);
+    const refused = pages.pop() ?? assert.fail();
+    await refused.write('alone', 1);
+    const returning = await site.join(invite);
+    const written = returning.write('late', 1);
+    await site.scheduler.sleep(120_000);
+    assert.deepEqual([isRefused(returning), returning.board.serverLoss, loaded()], [true, null, places]);
+    await Promise.all(pages.map((page) => page.write('still', 1)));
+    for (const page of pages.splice(0, 2)) await page.tab.close();
+    await written;
+    assert.deepEqual(Object.keys(returning.board.state), ['early', 'late']);
+    await site.until(() => refused.isLedByServer && returning.isLedByServer, 400_000);
+    await refused.tab.close();
+    const newcomer = await site.join(refused.board.invite);
+    await site.until(() => 'alone' in newcomer.board.state);
+    assert.deepEqual([site.linesWith('over 75%').length, site.server.journal.length], [1, 2]);
+  },
+
+  /** Groups outgrow the budget after their admission: first with their logs, then with their sessions. */
+  async growing(site: HostedSite): Promise<void> {
+    const pages: Page[] = [];
+    for (let i = 0; i < 6; i++) pages.push(await site.createHosted());
+    for (let round = 0; round < 10; round++) {
+      await Promise.all(pages.map((page) => page.write('card', 40_000)));
+      await site.scheduler.sleep(5000);
+    }
+    assert(pages.every((page) => page.isLedByServer) && site.linesWith('it is full').length === 0);
+    const [largest = assert.fail(), ...others] = pages;
+    await largest.visit(25, 100_000);
+    await largest.write('card', 500_000);
+    await site.until(() => site.deps.groups.isDeferred(largest.board.id) || snapshotBytesIn(site, largest) > 2e6);
+    // The server's own results are empty, so the sessions take memory only once it has loaded them from a snapshot.
+    await site.restart();
+    await site.until(() => site.deps.groups.isDeferred(largest.board.id));
+    const written = largest.write('late', 1);
+    await Promise.all(others.map((page) => page.write('still', 1)));
+    for (const page of others) await page.tab.close();
+    await written;
+    await site.until(() => largest.isLedByServer);
+    assert.deepEqual(Object.keys(largest.board.state).sort(), ['card', 'late', 'visited']);
+  },
+
+  /** A page knows the limit, and the size at which the server decides. */
+  async measured(site: HostedSite, { settings: { maxGroupBytes } }: LimitsRun): Promise<void> {
+    const page = await site.createHosted();
+    await page.visit(10, maxGroupBytes / 5);
+    const fillTo = async (bytes: number): Promise<void> => {
+      await page.write('card', 0);
+      await page.write('card', bytes - page.board.size().bytes);
+      await site.scheduler.sleep(100_000);
+      const size = page.board.size();
+      assert(Math.abs(size.bytes - bytes) < 100 && size.maxBytes === maxGroupBytes, JSON.stringify(size));
+    };
+    await fillTo(maxGroupBytes - 200);
+    assert(page.isLedByServer);
+    await fillTo(maxGroupBytes + 200);
+    assert.match(page.board.status().server?.problem ?? '', /up to 200 kB per group/);
+    await fillTo(maxGroupBytes / 2);
+    await site.until(() => page.isLedByServer);
   },
 };
 

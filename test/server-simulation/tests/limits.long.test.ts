@@ -4,22 +4,35 @@ import { limitsRunner } from './limits-runner.ts';
 import type { LimitsRun } from './limits-worker.ts';
 
 const errorOf = await limitsRunner();
-const slow = { timeout: 300_000 };
 const settings = { maxGroupBytes: 200_000 };
 
-test('K13 a small board stays hosted although its sessions exceed the limit', slow, async () => {
+test('K13 a small board stays hosted although its sessions exceed the limit', async () => {
   const compaction = { entries: 20, trailingEntries: 2 };
   expect(await errorOf({ script: 'visited', settings: { ...settings, compaction }, visits: 200 })).toBeNull();
 });
 
-test('K13 sessions count beyond five times the limit', slow, async () => {
+test('K13 sessions count beyond five times the limit', async () => {
   expect(await errorOf({ script: 'disguised', settings })).toBeNull();
 });
 
 test.each<Partial<LimitsRun>>([{ compression: true }, { hasAccessControl: true }])(
   'K13 a dropped board is hosted again when only its sessions exceed the limit: %j',
-  slow,
+
   async (run) => {
     expect(await errorOf({ script: 'dropped', settings, ...run })).toBeNull();
   },
 );
+
+test('K13 `group.size` is the size that the server limits', async () => {
+  expect(await errorOf({ script: 'measured', settings })).toBeNull();
+});
+
+const scarce = { maxGroupBytes: 1e6, maxMemoryBytes: 3.6e6, closeAfterMs: 3_600_000 };
+
+test('K17 unloads groups without pages first, and lets the others wait without a loss', async () => {
+  expect(await errorOf({ script: 'crowded', settings: scarce })).toBeNull();
+});
+
+test('K17 compacts groups that grow, and unloads the largest if that is not enough', async () => {
+  expect(await errorOf({ script: 'growing', settings: scarce })).toBeNull();
+});

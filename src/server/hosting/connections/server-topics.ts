@@ -99,8 +99,8 @@ export class ServerTopics extends LocalTopics {
   }
 
   /** Announces the server's own host to the pages that connect from now on. */
-  announce({ host, run }: HostRun, accept: LocalMember['accept']): void {
-    this.member = { identity: { peer: this.#ownName, host, run }, accept };
+  announce({ host, run }: HostRun, accept: LocalMember['accept'], maxGroupBytes: number): void {
+    this.member = { identity: { peer: this.#ownName, host, run, maxGroupBytes }, accept };
   }
 
   /** The registry for a backend's connection, in which the server's own member is the only other peer. */

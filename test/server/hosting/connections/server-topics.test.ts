@@ -101,7 +101,7 @@ test('a page that leaves while the server looks up the group of a topic is not a
 function startWithMember(resolver: Partial<TopicResolver> = {}) {
   const started = start(resolver);
   const { topics, own } = started;
-  topics.announce({ host: 'host' as HostId, run: 'run' }, () => expect.unreachable());
+  topics.announce({ host: 'host' as HostId, run: 'run' }, () => expect.unreachable(), 1e6);
   const name = topics.member?.identity.peer ?? '';
   const relayed: string[] = [];
   own.onmessage = ({ data }) => {
