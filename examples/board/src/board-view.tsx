@@ -6,6 +6,7 @@ import { useStoredDrafts } from './drafts.ts';
 import { LostWork } from './lost-work.tsx';
 import { People } from './people.tsx';
 import { RefusedCards } from './refused-cards.tsx';
+import { SizeWarning } from './size-warning.tsx';
 import { StatusLine } from './status-line.tsx';
 import { Title } from './title.tsx';
 import { UpdateNotice } from './updates.tsx';
@@ -42,6 +43,7 @@ export function BoardView({ reopen }: { reopen: () => void }) {
       </header>
       <StatusLine reopen={reopen} />
       <UpdateNotice />
+      <SizeWarning />
       <WaitingChanges change={change} />
       <LostWork change={change} />
       <RefusedCards change={change} />
