@@ -14,6 +14,7 @@ import { answerBackup } from './backup-routes.ts';
 import { HostingBudget } from './hosting-budget.ts';
 import { type HostingConfig, serverPath } from './hosting-config.ts';
 import type { HostingContext } from './hosting-runtime.ts';
+import { logStorageUse } from './limit-log.ts';
 import { meteredContext } from './metered-context.ts';
 import { answerOperator, isBackupRequest, isOperatorRequest } from './operator-routes.ts';
 import { isQuotaError, refuse } from './refusals.ts';
@@ -59,6 +60,7 @@ export class HostingObject {
     if (!pathname.startsWith(serverPath)) return (await this.#turn?.respond()) ?? stunResponse();
 
     await this.#key.ensure();
+    logStorageUse(this.#config.logProblem, this.#context.storage.sql.databaseSize);
     const url = urlOf(edge, request);
     const server = this.#namespace.serverOf({ name, url });
     const route = routeOf(pathname.slice(serverPath.length));

@@ -11,6 +11,7 @@ import { readStore } from '../../hosting/recovery/store-replay.ts';
 import type { ServerCore } from '../../hosting/server-core.ts';
 import { backupPath } from '../../hosting/backup/site-transfer.ts';
 import { plain } from '../signaling/signaling-router.ts';
+import { listSizes } from './group-sizes.ts';
 import { serverPath } from './hosting-config.ts';
 
 const groupsPath = `${serverPath}/groups`;
@@ -60,7 +61,7 @@ export function checkOperator(
 /** Answers a request that `checkOperator` has passed. Runs in the object. */
 export async function answerOperator(core: ServerCore, request: Request): Promise<Response> {
   const id = targetOf(request);
-  if (id === '') return listGroups(core.deps);
+  if (id === '') return new URL(request.url).searchParams.has('sizes') ? listSizes(core.deps) : listGroups(core.deps);
   if (!isGroupId(id)) return plain(400, `expected a group id from ${groupsPath}`);
   if ((await core.deps.index.entry(id)) === null) return plain(404, `this Worker has no group ${id}`);
   try {
