@@ -114,7 +114,11 @@ const scripts = {
     await refused.tab.close();
     const newcomer = await site.join(refused.board.invite);
     await site.until(() => 'alone' in newcomer.board.state);
-    assert.deepEqual([site.linesWith('over 75%').length, site.server.journal.length], [1, 2]);
+    const lines = site.server.journal.filter((line) => !line.includes('maxGroups'));
+    assert.deepEqual(
+      lines.map((line) => /75% of the memory|it is full/.exec(line)?.[0]),
+      ['75% of the memory', 'it is full'],
+    );
   },
 
   /** Groups outgrow the budget after their admission: first with their logs, then with their sessions. */
