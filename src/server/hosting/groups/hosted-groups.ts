@@ -180,12 +180,13 @@ export class HostedGroups {
 
   /**
    * Ends the retry delay after a failure, and loads the group again if a page is waiting. First rereads the index entry
-   * if reading it has failed, because the entry lists the topics in which pages wait.
+   * if reading it has failed, because the entry lists the topics in which pages wait. A deferred group that was new
+   * has lost its entry meanwhile.
    */
   async #retry(slot: GroupSlot): Promise<void> {
     const { id } = slot;
     const { clock, index } = this.#context.deps;
-    if (slot.entry === noEntry) {
+    if (slot.entry === noEntry || slot.isDeferred) {
       slot.state = { kind: 'failed', retryAt: clock.now() + retryMs };
       const entry = await index.entry(id).catch(() => undefined);
       if (entry === undefined) slot.state = { kind: 'failed', retryAt: clock.now() + slot.backOff() };
