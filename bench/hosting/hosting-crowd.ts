@@ -1,6 +1,6 @@
 /**
- * Measures the memory of `hostingWorker` in workerd when more groups write than fit. Each has one page, which stays until
- * all admitted groups have written, and then leaves its place to a group that waits.
+ * Measures the memory of `hostingWorker` in workerd when more groups write than fit. Each has one page, which stays
+ * until all admitted groups have written, and then leaves its place to a group that waits.
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';

@@ -68,6 +68,7 @@ const uses: Record<Exclude<keyof Counter, InternalMember>, (group: Counter) => u
   setRoomName: (group) => group.setRoomName(group.id),
   setFindable: (group) => group.setFindable(true),
   recover: (group) => group.recover({ acceptDataLoss: true }),
+  serverLoss: (group) => group.serverLoss,
   split: (group) => group.split,
   yieldToSurvivor: (group) => group.yieldToSurvivor(),
   dismissSplit: (group) => group.dismissSplit(),

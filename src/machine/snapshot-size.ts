@@ -6,7 +6,7 @@
 import type { Snapshot } from '../core/types.ts';
 import { lengthBytes, sharedSections } from './snapshot-stream.ts';
 
-/** The multiple of the limit up to which sessions are exempt. With 1 MB, that is 500 bytes for each possible session. */
+/** The multiple of the limit up to which sessions are exempt. With 1 MB, each of 10,000 may have 500 bytes. */
 const exemptFactor = 5;
 
 /** Returns how many of the measured bytes of sessions do not count toward `limit`. */

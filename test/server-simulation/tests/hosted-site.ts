@@ -23,7 +23,8 @@ type Command = readonly [card: string, text: string, resultBytes: number];
 export type Board = Group<State, Command, string>;
 
 export interface SiteInit {
-  readonly settings: Pick<ServerSettings, 'maxGroupBytes'> & Partial<Omit<ServerSettings, 'backups'>>;
+  readonly settings: Pick<ServerSettings, 'maxGroupBytes'> &
+    Partial<Pick<ServerSettings, 'maxMemoryBytes' | 'closeAfterMs' | 'compaction'>>;
   readonly hasAccessControl?: boolean;
   readonly compression?: boolean;
 }
@@ -56,7 +57,7 @@ export class Page {
     return this.tab.run(() => this.board.propose(command, { timeoutMs: Infinity }));
   }
 
-  /** Leaves in the log what so many visits do: a session each, with its last result. Reconnecting would only be slow. */
+  /** Leaves in the log what so many visits do: a session each, with its last result. Reconnecting is slower. */
   async visit(visits: number, resultBytes: number): Promise<void> {
     for (let visit = 0; visit < visits; visit++) {
       await this.write('visited', 1, resultBytes);

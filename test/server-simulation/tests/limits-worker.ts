@@ -82,7 +82,7 @@ const scripts = {
     for (const card of 'abcde') await page.write(card, 0);
     await site.until(() => page.isLedByServer && site.server.advice.size === 0);
     await site.scheduler.sleep(100_000);
-    assert(page.isLedByServer && snapshotBytesIn(site, page) > 3 * maxGroupBytes);
+    assert.deepEqual([page.isLedByServer, snapshotBytesIn(site, page) > 3 * maxGroupBytes], [true, true]);
   },
 
   /** More groups have pages than fit. Those that wait lose nothing, and take the places of groups without pages. */

@@ -174,6 +174,10 @@ export class HostedGroup {
     return this.#replica()?.connections.links[Symbol.iterator]().next().done === false;
   }
 
+  get linkCount(): number {
+    return [...(this.#replica()?.connections.links ?? [])].length;
+  }
+
   /** Whether the server's member has no log entries yet. */
   get isEmpty(): boolean {
     return this.#replica()?.member.isEmpty ?? true;

@@ -46,17 +46,16 @@ interface Loaded {
 }
 
 function estimate(slot: GroupSlot, hosted: HostedGroup): Loaded {
-  const { member, connections } = hosted.group.control.replica();
-  const { raft, machine } = member.components;
+  const { raft, machine } = hosted.group.control.replica().member.components;
   const { size, outcomeBytes } = machine.sessionUsage;
   const logBytes = hosted.size.logBytes + costs.entry * (raft.lastIndex - raft.startIndex);
-  const linkBytes = costs.link * [...connections.links].length;
+  const linkBytes = costs.link * hosted.linkCount;
   return { slot, hosted, logBytes, bytes: costs.group + linkBytes + logBytes + costs.session * size + outcomeBytes };
 }
 
 /**
- * A group that does not fit is deferred: its slot counts as failed, but has no problem, and `takeRoomFor` decides when it
- * is loaded again. To its pages, that is a server that is away.
+ * A group that does not fit is deferred: its slot counts as failed, but has no problem, and `takeRoomFor` decides when
+ * it is loaded again. To its pages, that is a server that is away.
  *
  * Invariants:
  *

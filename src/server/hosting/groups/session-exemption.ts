@@ -6,8 +6,8 @@ import { resultOf, type SnapshotPart, type Storage } from '../../../storage/stor
 type Store = Pick<Storage, 'retention' | 'readSnapshot'>;
 
 /**
- * A retained snapshot is measured by reading it from the store, so a sender's claim never decides. Until then, and while
- * it is being staged, it is assumed to have the sessions of the last snapshot that was offered or measured.
+ * A retained snapshot is measured by reading it from the store, so a sender's claim never decides. Until then, and
+ * while it is being staged, it is assumed to have the sessions of the last snapshot that was offered or measured.
  */
 export class SessionExemption {
   readonly #limit: number;
