@@ -33,6 +33,8 @@ export interface Peer {
 /** A client connection that its registry can close. */
 export interface ClientConnection {
   readonly name: PeerName;
+  /** The IP address or IPv6 network by which the limits count the client. */
+  readonly address?: string;
   end(code: ConnectionErrorCode, message: string): void;
 }
 

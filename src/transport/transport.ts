@@ -16,6 +16,7 @@ import type { GroupId, HostId } from '../ids.ts';
 import type { Lane, LinkEnd, LinkPath, LinkProgress, LinkStatistics } from './link.ts';
 import type { GroupMessage, MemberMessage } from './messages.ts';
 import type { NetworkEvent } from './network-events.ts';
+import type { LowShareNotice } from './signaling/low-share.ts';
 
 export type { Lane, LinkProgress } from './link.ts';
 export { maxFrameBytes } from './link.ts';
@@ -551,6 +552,7 @@ export interface SignalingControl {
   extension?: SignalingExtension;
   timings: { readonly silentMs: number };
   readonly isSettled: boolean;
+  readonly lowShare?: LowShareNotice | null;
   readonly shared?: { readonly member: ServerMember } | undefined;
   sendText(text: string): void;
   forgetPeers(): void;

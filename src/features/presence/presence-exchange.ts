@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../../clock.ts';
 import type { NodeId } from '../../core/types.ts';
-import type { PresenceMessage } from '../../transport/messages.ts';
+import { type PresenceMessage, presenceTtlMs } from '../../transport/messages.ts';
 import type { PresenceTiming } from '../../group/presence.ts';
 import type { RaftError } from '../../errors.ts';
 import { PresenceReceiver, type ReceivedPresence } from './receiver.ts';
@@ -24,6 +24,8 @@ export interface PresenceExchangeInit {
   readonly timing: PresenceTiming;
   /** Sends a message to one peer. Returns false if it was definitely not sent. */
   readonly send: (message: PresenceMessage) => boolean;
+  /** Returns the shortest interval between two messages to a peer that must be spared (U5), or 0. */
+  readonly pauseMs?: (peer: NodeId) => number;
 }
 
 export class PresenceExchange {
@@ -36,6 +38,11 @@ export class PresenceExchange {
   readonly #run: number;
   /** The version of our value last sent to each connected peer. 0 means that it must be sent again. */
   readonly #sentVersions = new Map<NodeId, number>();
+  /**
+   * When the last message to a peer was sent, if a pause applied to it. That message had the longest time to live, so
+   * the value outlasts any pause, and needs few refreshes. A server withdraws it anyway when this tab's link ends.
+   */
+  readonly #pausedAt = new Map<NodeId, number>();
   #value: Uint8Array | null = null;
   #version = 0;
   #isDeferred = false;
@@ -80,6 +87,7 @@ export class PresenceExchange {
     if (this.closed !== null) return;
     this.#received.connected(peer);
     this.#sentVersions.set(peer, 0);
+    this.#pausedAt.delete(peer);
     this.#reconcileRepeating();
     this.#scheduleSend();
   }
@@ -92,6 +100,7 @@ export class PresenceExchange {
   /** @param isRelayed whether a server takes over, so that the peer's value and its version stay valid */
   disconnected(peer: NodeId, isRelayed = false): void {
     this.#sentVersions.delete(peer);
+    this.#pausedAt.delete(peer);
     if (!isRelayed) this.#received.disconnected(peer);
     this.#reconcileRepeating();
   }
@@ -119,6 +128,7 @@ export class PresenceExchange {
     if (this.closed !== null) return;
     if (this.#value !== null) {
       this.set(null);
+      this.#pausedAt.clear();
       this.#send();
     }
     this.#sentVersions.clear();
@@ -153,7 +163,10 @@ export class PresenceExchange {
   }
 
   #repeat(): void {
-    for (const peer of this.#sentVersions.keys()) this.#sentVersions.set(peer, 0);
+    for (const peer of this.#sentVersions.keys()) {
+      const isFresh = this.#pauseOf(peer) > 0 && this.#pausedFor(peer) < presenceTtlMs.max / refreshesPerTtl;
+      if (!isFresh) this.#sentVersions.set(peer, 0);
+    }
     this.#scheduleSend();
   }
 
@@ -188,22 +201,35 @@ export class PresenceExchange {
     return false;
   }
 
+  #pauseOf(peer: NodeId): number {
+    return this.#init.pauseMs?.(peer) ?? 0;
+  }
+
+  /** Returns the time since `#pausedAt`; Infinity if no pause has begun. */
+  #pausedFor(peer: NodeId): number {
+    return this.#init.clock.now() - (this.#pausedAt.get(peer) ?? -Infinity);
+  }
+
   #send(): void {
     const { id, clock, timing, send } = this.#init;
-    const { ttlMs } = timing;
     this.#sentAt = clock.now();
     for (const [to, sentVersion] of this.#sentVersions) {
       if (sentVersion === this.#version) continue;
+      const pauseMs = this.#pauseOf(to);
+      if (this.#pausedFor(to) < pauseMs) continue;
       const isSent = send({
         kind: 'Presence',
         from: id,
         to,
         run: this.#run,
         version: this.#version,
-        ttlMs,
+        ttlMs: pauseMs > 0 ? presenceTtlMs.max : timing.ttlMs,
         value: this.#value,
       });
-      if (isSent) this.#sentVersions.set(to, this.#version);
+      if (!isSent) continue;
+      this.#sentVersions.set(to, this.#version);
+      if (pauseMs > 0) this.#pausedAt.set(to, this.#sentAt);
+      else this.#pausedAt.delete(to);
     }
   }
 }

@@ -21,22 +21,39 @@ interface Publisher {
   expiresAt: number;
 }
 
+interface Offer {
+  readonly publisher: Publisher;
+  isSubscribed: boolean;
+  /** No further value is forwarded before this time (U5). The last one was given the time to live for that. */
+  pausedUntil: number;
+}
+
+/**
+ * The interval between two values of one tab for a page with a low share, as a part of its `LowShare.pauseMs`. Receiving
+ * costs that page acknowledgements and pongs. It is less than 1, so that a value which its sender has delayed by the
+ * same pause is not delayed again.
+ */
+const receivingPause = 3 / 4;
+
 interface Recipient {
   readonly link: PeerLink;
   readonly tab: NodeId;
   readonly sender: PresenceSender;
   /** The offers that were sent to this page and not withdrawn, by tab. */
-  readonly offers: Map<NodeId, { readonly publisher: Publisher; isSubscribed: boolean }>;
+  readonly offers: Map<NodeId, Offer>;
 }
 
 export class PresenceRelay implements GroupFeature {
   readonly #context: FeatureContext;
+  readonly #pauseMs: (link: PeerLink) => number;
   readonly #publishers = new Map<NodeId, Publisher>();
   readonly #recipients = new Map<PeerLink, Recipient>();
   /** The links whose pages were asked to send no values. */
   readonly #paused = new WeakSet<PeerLink>();
 
-  constructor(context: FeatureContext) {
+  /** @param pauseMs returns the `LowShare.pauseMs` of a page's address, or 0 */
+  constructor(context: FeatureContext, pauseMs: (link: PeerLink) => number) {
+    this.#pauseMs = pauseMs;
     this.#context = context;
     for (const peer of context.attachment.connections.links) this.onPeerConnected(peer);
   }
@@ -119,14 +136,15 @@ export class PresenceRelay implements GroupFeature {
   }
 
   /** Sends a page what it lacks about `tab`. Returns false if that must be retried. */
-  #update({ link, tab: own, offers }: Recipient, tab: NodeId): boolean {
+  #update(recipient: Recipient, tab: NodeId): boolean {
+    const { link, tab: own, offers } = recipient;
     if (tab === own) return this.#updateDemand(link, tab);
     const publisher = this.#publishers.get(tab);
     const offer = offers.get(tab);
-    if (offer?.publisher === publisher) return offer?.isSubscribed !== true || this.#forward(offer.publisher, link);
+    if (offer?.publisher === publisher) return offer?.isSubscribed !== true || this.#forward(offer, recipient);
     // On a congested link, the withdrawal must not overtake the cleared value of a closed tab.
     if (offer?.isSubscribed === true && offer.publisher.latest.value === null) {
-      if (!this.#forward(offer.publisher, link)) return false;
+      if (!this.#forward(offer, recipient)) return false;
       offer.isSubscribed = false;
     }
     // A server without the log cannot tell who was removed.
@@ -134,16 +152,26 @@ export class PresenceRelay implements GroupFeature {
     const step = publisher === undefined ? 'withdraw' : 'offer';
     if (!sendIfIdle(this.#context, link, { kind: 'PresenceRoute', tab, step })) return false;
     if (publisher === undefined) offers.delete(tab);
-    else offers.set(tab, { publisher, isSubscribed: false });
+    else offers.set(tab, { publisher, isSubscribed: false, pausedUntil: Number.NEGATIVE_INFINITY });
     return true;
   }
 
-  #forward({ latest, expiresAt }: Publisher, link: PeerLink): boolean {
+  #forward(offer: Offer, { link, sender }: Recipient): boolean {
+    const { latest, expiresAt } = offer.publisher;
+    const now = this.#context.platform.clock.now();
     const { from: tab, run, version, value } = latest;
-    const remainingMs = Math.round(expiresAt - this.#context.platform.clock.now());
+    const remainingMs = Math.round(expiresAt - now);
     if (remainingMs <= 0 && value !== null) return true;
-    const ttlMs = Math.min(latest.ttlMs, Math.max(presenceTtlMs.min, remainingMs));
-    return sendIfIdle(this.#context, link, { kind: 'RelayedPresence', tab, run, version, ttlMs, value });
+    if (now < offer.pausedUntil && value !== null) {
+      sender.scheduleAfter(Math.ceil(offer.pausedUntil - now), tab);
+      return true;
+    }
+    const pauseMs = Math.ceil(receivingPause * this.#pauseMs(link));
+    const ownTtlMs = Math.min(latest.ttlMs, Math.max(presenceTtlMs.min, remainingMs));
+    const ttlMs = Math.min(presenceTtlMs.max, ownTtlMs + pauseMs);
+    const isSent = sendIfIdle(this.#context, link, { kind: 'RelayedPresence', tab, run, version, ttlMs, value });
+    if (isSent) offer.pausedUntil = now + pauseMs;
+    return isSent;
   }
 
   close(): void {

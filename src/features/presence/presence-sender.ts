@@ -21,6 +21,8 @@ export class PresenceSender {
   readonly #clock: Pick<Clock, 'after'>;
   readonly #send: (tab: NodeId) => boolean;
   readonly #due = new Set<NodeId>();
+  /** Cancels the delayed `schedule` of each tab that has one. */
+  readonly #delayed = new Map<NodeId, () => void>();
   #stopRetry: (() => void) | null = null;
 
   /** @param send sends what is owed about a tab, if anything; returns false if that must be retried */
@@ -32,6 +34,16 @@ export class PresenceSender {
   schedule(tab: NodeId): void {
     this.#due.add(tab);
     this.#flush();
+  }
+
+  /** Calls `schedule` after a delay, unless such a call is pending already. */
+  scheduleAfter(milliseconds: number, tab: NodeId): void {
+    if (this.#delayed.has(tab)) return;
+    const stop = this.#clock.after(milliseconds, () => {
+      this.#delayed.delete(tab);
+      this.schedule(tab);
+    });
+    this.#delayed.set(tab, stop);
   }
 
   #flush(): void {
@@ -48,6 +60,7 @@ export class PresenceSender {
 
   close(): void {
     this.#due.clear();
+    for (const stop of this.#delayed.values()) stop();
     this.#stopRetry?.();
   }
 }

@@ -37,6 +37,10 @@ export class RelayClient {
     return [...this.#offers.values()].includes('active');
   }
 
+  get isHolding(): boolean {
+    return this.#held.size > 0;
+  }
+
   /** Returns whether the server can relay the presence of `tab`. */
   offers(tab: NodeId): boolean {
     return this.#offers.has(tab);

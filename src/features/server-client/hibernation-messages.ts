@@ -9,6 +9,8 @@ export const fromServer = {
   idle: '{"type":"idle"}',
   /** The server has ended the page's link and forgotten its topics. A new `welcome` follows when it has woken up. */
   hibernating: '{"type":"hibernating"}',
+  /** A page has disconnected during the hibernation. Only a server that also sends `low-share` reports this. */
+  departure: '{"type":"departure"}',
   /** The response to `ping`. It has the form of a probe's echo, which `SignalingClient` waits for. */
   pong: '{"type":"relay","topic":"","from":"","data":""}',
 } as const;

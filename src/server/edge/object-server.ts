@@ -10,7 +10,7 @@ import type { ServerFiles } from '../hosting/catalog/server-files.ts';
 import { messageOf } from '../hosting/catalog/server-settings.ts';
 import { join } from '../namespaces/join-call.ts';
 import { keep } from '../namespaces/keep-call.ts';
-import { NamespaceRegistry } from '../namespaces/namespace-registry.ts';
+import { NamespaceRegistry, type UseOptions } from '../namespaces/namespace-registry.ts';
 import type { NamespaceServer } from '../namespaces/namespace-server.ts';
 import { type CallArgument, type CallKind, isCallKind } from '../namespaces/owner-calls.ts';
 import type { PageRequest, PageResponse } from '../namespaces/page-requests.ts';
@@ -86,8 +86,8 @@ export class ObjectServer {
   }
 
   /** Runs an action with the server of the namespace, which is opened if necessary. */
-  use<Result>(action: (server: NamespaceServer) => Result | Promise<Result>): Promise<Result> {
-    return this.#with(({ namespaces }) => namespaces.use(this.#init.name, action));
+  use<Result>(action: (server: NamespaceServer) => Result | Promise<Result>, options?: UseOptions): Promise<Result> {
+    return this.#with(({ namespaces }) => namespaces.use(this.#init.name, action, options));
   }
 
   async call(kind: CallKind, argument: CallArgument<CallKind>): Promise<unknown> {

@@ -21,6 +21,7 @@ import type { ConnectionProblem, PeerDiagnosis, RefusalNotice } from '../transpo
 import { diagnosePeer, noPath, type PeerFailure } from './diagnose-peer.ts';
 import { type ConnectionDeps, type DialedPeer, Dialer } from './dialer.ts';
 import { LinkProbe } from './link-probe.ts';
+import { RedialPause } from './redial-pause.ts';
 import { SecureLink, type SecureLinkInit, type SecureLinkListener } from './secure-link.ts';
 import { SignalPaths } from './signal-paths.ts';
 import { mayOffer, offered, selectTransport, type TransportChoice } from './transport-choice.ts';
@@ -44,6 +45,8 @@ export interface MeshPeerDeps extends ConnectionDeps {
   readonly isUsable: (path: SignalPath) => boolean;
   /** See `LinkLimit.omits`. Returns undefined for a group that this host has left. */
   readonly omits: (group: GroupId, host: HostId) => boolean | undefined;
+  /** Returns the `LowShare.pauseMs` of the signaling server of a path's group; 0 if it has requested none. */
+  readonly pauseMs: (path: SignalPath) => number;
   /** Looks for a signaling path to `host` through other peers. Called when no usable path exists. */
   readonly seek: (host: HostId) => void;
   /** Sends instance `run` a hello that reports this host as unlinked, so that the offering side dials at once. */
@@ -67,6 +70,7 @@ export class MeshPeer implements DialedPeer {
   readonly #dialer: Dialer;
   readonly #deps: MeshPeerDeps;
   readonly #backoff: Backoff;
+  readonly #redialPause: RedialPause;
   readonly #votesIn = new Set<GroupId>();
   /** The most recently seen instance id of the remote host; null before its first message. */
   #run: string | null = null;
@@ -95,6 +99,7 @@ export class MeshPeer implements DialedPeer {
     this.#deps = parts;
     this.#dialer = new Dialer(this, parts);
     this.#backoff = new Backoff(firstRetryMs, longestRetryMs, () => parts.clock.random());
+    this.#redialPause = new RedialPause(parts.clock, () => (this.path === undefined ? 0 : parts.pauseMs(this.path)));
   }
 
   get #attempt(): LinkAttempt | null {
@@ -198,6 +203,8 @@ export class MeshPeer implements DialedPeer {
    */
   seen(path: SignalPath, run: string, way: TransportCapability = this.#capability): void {
     this.#capability = way;
+    // A host greets when it has reconnected or its network has changed.
+    this.#redialPause.reset();
     if (this.#isAttemptOutdated(path, run)) this.#dialer.abandon();
     if (this.#run !== run) this.#lastOffered = 0;
     this.#run = run;
@@ -277,6 +284,7 @@ export class MeshPeer implements DialedPeer {
   /** Probes the link, or redials without waiting for the backoff if there is none. */
   recheck(event: NetworkEvent, grace: number): void {
     if (event === 'online') this.#backoff.reset();
+    if (event !== 'offline') this.#redialPause.reset();
     if (this.#isLinked) this.#probeLink(grace);
     else if (event !== 'offline' && !this.#wasRefused) this.#redial();
   }
@@ -339,6 +347,14 @@ export class MeshPeer implements DialedPeer {
       this.#failed('no-signaling', noPath);
       return;
     }
+    if (kind === 'webrtc') {
+      if (!this.#redialPause.allowsOffer) {
+        // Check again soon, because the server's notice can end at any time.
+        this.#stopRetry = this.#deps.clock.after(this.#backoff.next(), () => this.offer());
+        return;
+      }
+      this.#redialPause.attemptStarted();
+    }
     this.#dialer.offer(this.#deps.nextAttempt(), kind, { kind: 'offering', path });
   }
 
@@ -349,6 +365,10 @@ export class MeshPeer implements DialedPeer {
       const isAllowed = mayOffer(kind, path, this.#ownCapability, this.#hasSmallerId);
       // Ignore an offer if the remote host is not allowed to send it, or if it is stale.
       if (!isAllowed || number <= this.#lastOffered || this.#isClosed) return;
+      if (kind === 'webrtc') {
+        if (!this.#redialPause.allowsAnswer) return;
+        this.#redialPause.attemptStarted();
+      }
       this.#lastOffered = number;
       this.#offeredOn = this.paths.serverName(path);
       this.#dialer.abandon();
@@ -400,6 +420,7 @@ export class MeshPeer implements DialedPeer {
 
   markConnected(): void {
     this.#backoff.reset();
+    this.#redialPause.reset();
     this.#failure = null;
     this.#failures = 0;
     this.#dialer.resetTimeouts();

@@ -115,6 +115,7 @@ export class Mesh implements Connector {
       nextAttempt: () => ++this.#attempts,
       isUsable: (path) => this.#isUsable(path),
       omits: (group, host) => this.#groups.get(group)?.linkLimit.omits(host),
+      pauseMs: ({ discovery }) => this.#signalingClients.get(discovery.signalingUrl ?? '')?.lowShare?.pauseMs ?? 0,
       seek: (host) => this.#signalRelay.seek(host),
       requestOffer: (path, run) => this.#sendHello(path, run, { answerMe: false, unlinked: true }),
       changed: () => this.#removeUnreachable(),

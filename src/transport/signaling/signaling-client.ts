@@ -22,6 +22,7 @@ import { bufferBytes } from '../../realms.ts';
 import { Backoff } from '../../retry.ts';
 import type { NetworkEvent } from '../network-events.ts';
 import type { ConnectionProblem, SignalingControl, SignalingExtension, SignalingState } from '../transport.ts';
+import { LatestLowShare, type LowShareNotice } from './low-share.ts';
 import { parseServerMessage } from './parse-server-message.ts';
 import type { SharedSocket, SignalingChannel, SignalingChannelListener } from './signaling-channel.ts';
 import { problemOf, SignalingTopics, type TopicConnection } from './signaling-topics.ts';
@@ -74,6 +75,7 @@ export class SignalingClient implements SignalingChannel, SignalingControl, Topi
   readonly #open: WebSocketFactory;
   readonly #clock: Clock;
   readonly #topics: SignalingTopics;
+  readonly #lowShare: LatestLowShare;
   name: PeerName | null = null;
   #socket: WebSocket | null = null;
   shared: SharedSocket | undefined;
@@ -105,6 +107,7 @@ export class SignalingClient implements SignalingChannel, SignalingControl, Topi
     this.#url = url;
     this.#open = open;
     this.#clock = clock;
+    this.#lowShare = new LatestLowShare(clock);
     this.#topics = new SignalingTopics(this, clock);
     this.#connect();
   }
@@ -115,6 +118,11 @@ export class SignalingClient implements SignalingChannel, SignalingControl, Topi
 
   get isSettled(): boolean {
     return this.#topics.isSettled;
+  }
+
+  /** The server's request to send less of what can be dropped; null if there is none. */
+  get lowShare(): LowShareNotice | null {
+    return this.#lowShare.current;
   }
 
   /** Forgets the peers of all topics, and ends the link that the connection carries. The next `welcome` rejoins. */
@@ -387,6 +395,7 @@ export class SignalingClient implements SignalingChannel, SignalingControl, Topi
 
   #receive(text: string): void {
     this.extension?.received(text);
+    this.#lowShare.received(text);
     const message = parseServerMessage(text);
     if (message === null) return;
     const isOwnProbe = message.type === 'relay' && message.data === '';
@@ -413,6 +422,8 @@ export class SignalingClient implements SignalingChannel, SignalingControl, Topi
     }
     // A greeting to all peers omits the server's own host, so it suffices only if we contact that host separately.
     this.relaysToAll = relaysToAll === true && member === this.shared?.member;
+    // The page may have another address now. The server repeats a notice that still holds.
+    this.#lowShare.clear();
     this.#isIncompatible = false;
     this.#slowness = 1;
     this.#welcomedAt = this.#clock.now();

@@ -1,6 +1,8 @@
 /** Limits each address's share of the account's daily quotas: of requests, of rows written and of rows read. */
+import type { LowShare } from '../../../transport/signaling/low-share.ts';
 import type { SignalingConfig } from '../signaling/config.ts';
 import { costs, type CountStorage, DailyBudget } from '../signaling/daily-budget.ts';
+import { LowShareNotices } from '../signaling/low-share-notices.ts';
 import type { Sql } from './hosting-runtime.ts';
 
 /** What a row costs, in messages. The free plan has one written row and 50 read rows for each request. */
@@ -9,6 +11,10 @@ const rowCosts = { written: costs.request, read: costs.request / 50 } as const;
 const updatesPerWrite = 50;
 /** Rows that follow an event later than this are upkeep, which nobody pays for. */
 const attributionMs = 1000;
+/** How long after the last message from an address with a low share the other pages get a notice too. */
+const lowAddressMs = 60_000;
+/** That notice. It slows nothing down, but lets their pages agree to hibernation, which needs all of them. */
+const lowElsewhere: LowShare = { pauseMs: 0, isCritical: false };
 
 /**
  * A row is charged to the address of the latest event, since members write in reaction to messages. That is an
@@ -21,6 +27,8 @@ export class HostingBudget {
   #latest = { network: '', at: Number.NEGATIVE_INFINITY, rowCost: 0 };
   /** The number of unfinished calls of `withoutCharge`. */
   #exemptions = 0;
+  #notices = new LowShareNotices();
+  #lowAddressAt = Number.NEGATIVE_INFINITY;
 
   /** @param failed called with an error of the storage. The counts then continue in memory. */
   constructor(config: SignalingConfig, sql: Sql, failed: (error: unknown) => void) {
@@ -42,6 +50,24 @@ export class HostingBudget {
     }
     this.#latest = { network, at, rowCost: 0 };
     return true;
+  }
+
+  /** Returns how far a network must slow down; null if its share is not low. */
+  lowShareOf(network: string): LowShare | null {
+    return this.#budget.lowShareOf(network, this.#config.signaling.clock.now());
+  }
+
+  /** Returns the `low-share` message that a page is owed after a message from it; null if there is none. */
+  noticeFor(socket: WebSocket, network: string): string | null {
+    const now = this.#config.signaling.clock.now();
+    const own = this.lowShareOf(network);
+    if (own !== null) this.#lowAddressAt = now;
+    return this.#notices.update(socket, own ?? (now - this.#lowAddressAt < lowAddressMs ? lowElsewhere : null), now);
+  }
+
+  /** Call it when the namespace opens. Each page then gets a new `welcome`, which ends its notice. */
+  repeatNotices(): void {
+    this.#notices = new LowShareNotices();
   }
 
   /** Counts rows without touching the storage, which may be in a transaction. */

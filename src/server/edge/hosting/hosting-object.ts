@@ -1,6 +1,8 @@
 /** The one Durable Object of a hosting Worker: charges each event to its address, and passes it to the namespace. */
 import { networkOf } from '../../../../signaling-server/admission.ts';
+import { fromServer } from '../../../features/server-client/hibernation-messages.ts';
 import { keep } from '../../namespaces/keep-call.ts';
+import type { NamespaceServer } from '../../namespaces/namespace-server.ts';
 import { routeOf } from '../../namespaces/namespaces.ts';
 import { urlOf } from '../edge-config.ts';
 import type { ObjectServer } from '../object-server.ts';
@@ -42,11 +44,17 @@ export class HostingObject {
       context: meteredContext(context, this.#budget, failed),
       env,
       key: () => this.#key.read(),
-      opened: (server) => void server.whenClosed(this.#budget.deferWrites()),
+      opened: (server) => this.#opened(server),
     });
     const turnKey = turnKeyOf(env, config.logProblem);
     this.#turn = turnKey && new TurnCredentials(turnKey, config.signaling.clock, config.logProblem);
     this.#closeInheritedSockets();
+  }
+
+  #opened(server: NamespaceServer): void {
+    server.whenClosed(this.#budget.deferWrites());
+    server.core.deps.connections.pauseOfAddress = (network) => this.#budget.lowShareOf(network)?.pauseMs ?? 0;
+    this.#budget.repeatNotices();
   }
 
   /** Handles a request that `HostingRouter` has checked. */
@@ -89,17 +97,24 @@ export class HostingObject {
   webSocketMessage(socket: WebSocket, message: string | ArrayBuffer): Promise<void> | void {
     const { sockets } = this.#namespace;
     const network = sockets.networkOf(socket);
-    const isAllowed = network === undefined || this.#budget.spend(network, costs.message);
-    if (isAllowed) return this.#namespace.receive(socket, message);
-    sockets.end(socket, overBudget);
+    if (network !== undefined && !this.#budget.spend(network, costs.message)) {
+      sockets.end(socket, overBudget);
+      return;
+    }
+    const notice = network === undefined ? null : this.#budget.noticeFor(socket, network);
+    if (notice !== null) sockets.send(socket, notice);
+    return this.#namespace.receive(socket, message);
   }
 
   webSocketClose(socket: WebSocket): void {
-    this.#namespace.sockets.closed(socket);
+    const { sockets } = this.#namespace;
+    sockets.closed(socket);
+    // U7: only a page knows whether it still shows presence that this object had relayed.
+    for (const other of sockets.suspended()) sockets.send(other, fromServer.departure);
   }
 
   webSocketError(socket: WebSocket): void {
-    this.#namespace.sockets.closed(socket);
+    this.webSocketClose(socket);
   }
 
   /**
@@ -128,6 +143,8 @@ export class HostingObject {
 async function register(server: ObjectServer, keys: StoredKey, request: Request): Promise<Response> {
   const body = new Uint8Array(await request.arrayBuffer());
   const key = await keys.keyFor(body);
-  const { status, json } = await server.use(({ core }) => keep(core, { visitor: { owner: null }, body }, key));
+  const call = { visitor: { owner: null }, body };
+  // A refused page repeats this more often than `hibernateAfterMs`. An accepted group ends the idle period by loading.
+  const { status, json } = await server.use(({ core }) => keep(core, call, key), { isVisit: false });
   return json === undefined ? new Response(null, { status }) : Response.json(json, { status });
 }

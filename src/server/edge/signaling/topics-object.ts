@@ -1,5 +1,6 @@
 /** The one Durable Object of a signaling Worker: charges each event to its address, and passes it on. */
 import { networkOf, type Refusal } from '../../../../signaling-server/admission.ts';
+import type { Connection } from '../../../../signaling-server/connection.ts';
 import { retryAfter } from '../../../../signaling-server/protocol.ts';
 import { refusedSocket } from '../signaling-socket.ts';
 import { closeSocket, upgradedFor } from '../workers-runtime.ts';
@@ -7,6 +8,7 @@ import type { SignalingConfig } from './config.ts';
 import { costs, type CountStorage, DailyBudget } from './daily-budget.ts';
 import { HibernatingClients, type SocketContext } from './hibernating-clients.ts';
 import { stunResponse, TurnCredentials, turnKeyOf } from './ice-servers.ts';
+import { LowShareNotices } from './low-share-notices.ts';
 import type { SignalingObject } from './signaling-worker.ts';
 
 export interface SignalingContext extends SocketContext {
@@ -22,6 +24,7 @@ export class TopicsObject implements SignalingObject {
   readonly #config: SignalingConfig;
   readonly #clients: HibernatingClients;
   readonly #budget: DailyBudget;
+  readonly #notices = new LowShareNotices();
   readonly #turn: TurnCredentials | null;
 
   constructor(config: SignalingConfig, context: SignalingContext, env: unknown) {
@@ -44,9 +47,20 @@ export class TopicsObject implements SignalingObject {
 
   webSocketMessage(socket: WebSocket, message: string | ArrayBuffer): void {
     const client = this.#clients.receivedFrom(socket);
-    if (client === undefined) closeSocket(socket);
-    else if (this.#spend(client.connection.address, costs.message)) client.adapter.receive(message);
-    else client.connection.end(overBudget.code, overBudget.message);
+    if (client === undefined) {
+      closeSocket(socket);
+    } else if (this.#spend(client.connection.address, costs.message)) {
+      client.adapter.receive(message);
+      this.#notify(socket, client.connection);
+    } else {
+      client.connection.end(overBudget.code, overBudget.message);
+    }
+  }
+
+  #notify(socket: WebSocket, connection: Connection): void {
+    const now = this.#config.signaling.clock.now();
+    const notice = this.#notices.update(socket, this.#budget.lowShareOf(connection.address, now), now);
+    if (notice !== null) connection.sendText(notice);
   }
 
   webSocketClose(socket: WebSocket): void {

@@ -64,6 +64,10 @@ export class PageConnection {
     return this.authorization?.account ?? null;
   }
 
+  get address(): string | undefined {
+    return this.#client.address;
+  }
+
   /** Closes the connection without waiting for the page, which then reconnects. */
   end(): void {
     if (!this.isOpen) return;
@@ -101,6 +105,8 @@ export class PageConnections {
   readonly #queued = new Set<PageConnection>();
   #delayedUntil = Number.NEGATIVE_INFINITY;
   #count = 0;
+  /** Returns the `LowShare.pauseMs` of an address. A server with daily shares replaces it. */
+  pauseOfAddress: (address: string) => number = () => 0;
 
   constructor(topics: Topics, clock: Clock, arrivals: ArrivalQueue | undefined) {
     this.#arrivals = arrivals;
@@ -179,6 +185,12 @@ export class PageConnections {
   /** Returns an open connection. */
   find(name: PeerName | undefined): PageConnection | undefined {
     return name === undefined ? undefined : this.#open.get(name);
+  }
+
+  /** Returns the `LowShare.pauseMs` of a connection; 0 if its share is not low, or it has closed. */
+  pauseOf(name: PeerName | undefined): number {
+    const address = this.find(name)?.address;
+    return address === undefined ? 0 : this.pauseOfAddress(address);
   }
 
   #connectionsOf(user: string): readonly PageConnection[] {

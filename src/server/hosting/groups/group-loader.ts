@@ -77,7 +77,7 @@ export class GroupLoader {
       const isImported = slot.entry.restore === 'imported' && !context.replicas.visible.member.isEmpty;
       const recovery = new RecoveryPeers({ context, deps: this.#context.deps, checkpoint, isImported });
       context.features.push(recovery, this.#superseded.watch(context));
-      context.features.push(new PresenceRelay(context));
+      context.features.push(new PresenceRelay(context, (link) => connections.pauseOf(link.signalingName)));
       const isOwned = slot.entry.owner === backendOwner;
       context.features.push(new AccountLinks({ context, connections, recovery, isOwned }));
       const size = new SizeLimit({ context, clock, settings, handedOverBytes: slot.entry.handedOverBytes });
