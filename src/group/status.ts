@@ -236,6 +236,9 @@ function mainProblem(
 function asAvailable(status: GroupStatus, before: GroupStatus, remaining: Cause | undefined): GroupStatus {
   const { cause, server, link, quorum, absent, stopped, signalingProblem } = status;
   if (stopped !== null || signalingProblem !== undefined || cause?.kind === 'offline') return status;
+  // A group that was waiting for something else still is.
+  if (before.cause !== undefined && before.cause.kind !== 'clock-behind')
+    return { ...status, cause: before.cause, noLeader: before.noLeader };
   const { leader } = before.member;
   const isPage = (id: NodeId): boolean => id !== leader;
   const available = {
@@ -248,7 +251,9 @@ function asAvailable(status: GroupStatus, before: GroupStatus, remaining: Cause 
     copies: Math.max(status.copies, before.copies),
     quorum: { ...before.quorum, missing: quorum.missing.filter(isPage) },
     noLeader: null,
-    ...(server && { server: { ...serverStatus(server, true), isHibernating: true as const } }),
+    ...(server && {
+      server: { ...serverStatus(server, before.server?.isHosted !== false), isHibernating: true as const },
+    }),
   };
   delete available.cause;
   return remaining ? { ...available, cause: remaining, noLeader: describeCause(remaining, 0) } : available;

@@ -15,6 +15,8 @@ export interface HibernatingGroup {
   serverHibernates(): void;
   /** Called when this page has asked the server to wake up, and when the server has woken up. */
   serverWakes(): void;
+  /** Called when any page of the server has disconnected during the hibernation. */
+  pageDeparted(): void;
 }
 
 /** `SignalingTimings.silentMs` while the server hibernates. The client probes after twice this time. */
@@ -43,6 +45,7 @@ export class ConnectionHibernation implements SignalingExtension {
   received(text: string): void {
     if (text === fromServer.idle && this.#pollIdle()) this.#control.sendText(fromPage.canWake);
     else if (text === fromServer.hibernating) this.#hibernate();
+    else if (text === fromServer.departure) for (const group of this.groups) group.pageDeparted();
     else if (this.#state !== 'awake' && text.startsWith('{"type":"welcome"')) this.#woken();
   }
 

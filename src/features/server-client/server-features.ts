@@ -22,7 +22,12 @@ export function serverFeatures(
   context: FeatureContext,
   { serverKey, mayWrite, invites, presence }: ServerFeaturesInit,
 ): GroupFeature[] {
-  const hibernation = new GroupHibernation(context, () => hosting?.reconcileLink(), presence);
+  const hibernation = new GroupHibernation(
+    context,
+    () => hosting?.resume(),
+    presence,
+    () => hosting?.pause(),
+  );
   const hosting: ServerHosting | null = mayWrite ? new ServerHosting(context, serverKey, invites, hibernation) : null;
   const list = [
     hibernation,

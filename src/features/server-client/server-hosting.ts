@@ -38,6 +38,8 @@ export class ServerHosting implements GroupFeature {
   readonly #invites: ServerInvites | null;
   readonly #hibernation: Pick<GroupHibernation, 'isHibernating'>;
   #server: HostingStatus = { isHosted: false, problem: null };
+  /** The status when `pause` stopped the requests; null unless they are stopped. */
+  #paused: HostingStatus | null = null;
   #wasConnected = false;
   #hasLostSignaling = false;
   #busyUntil = Number.NEGATIVE_INFINITY;
@@ -62,6 +64,7 @@ export class ServerHosting implements GroupFeature {
   }
 
   status(): { readonly server: HostingStatus } {
+    if (this.#paused !== null) return { server: this.#paused };
     return { server: this.#server.isHosted && this.#awaitsFormerServer ? replacedServer : this.#server };
   }
 
@@ -122,11 +125,11 @@ export class ServerHosting implements GroupFeature {
   }
 
   onPeerConnected(): void {
-    this.reconcileLink();
+    this.#reconcileLink();
   }
 
   onPeerDisconnected(): void {
-    this.reconcileLink();
+    this.#reconcileLink();
   }
 
   onDetached(): void {
@@ -156,9 +159,26 @@ export class ServerHosting implements GroupFeature {
     return [...links].some(({ link, admission }) => link.isServerLink === true && admission.member === leader);
   }
 
+  /** Stops repeating the registration, which would wake a hibernating server. Only a running server changes its answer. */
+  pause(): void {
+    const { server } = this.status();
+    if (server.isHosted && this.#isConnected && this.#context.replicas.networked.member.hasQuorum) return;
+    this.#paused = server;
+    this.#cancelRegistration();
+    this.#stopRechecking();
+  }
+
+  /** Called when a hibernation has ended. Whatever has woken the server may have made room for the group. */
+  resume(): void {
+    const wasPaused = this.#paused !== null;
+    this.#paused = null;
+    this.#reconcileLink();
+    if (wasPaused && this.#context.attachment.isAttached) this.#register(true).catch(() => undefined);
+  }
+
   /** Repeats the registration when the link to the server closes, or when it opens after a failed registration. */
-  reconcileLink(): void {
-    if (this.#wasConnected === this.#isConnected || this.#hibernation.isHibernating) return;
+  #reconcileLink(): void {
+    if (this.#wasConnected === this.#isConnected || this.#hibernation.isHibernating || this.#paused !== null) return;
     this.#wasConnected = !this.#wasConnected;
     const isDue = !this.#wasConnected || this.#server.problem !== null;
     if (isDue && this.#context.attachment.isAttached) this.#register().catch(() => undefined);
