@@ -152,7 +152,7 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     load: async () => (await import('./hosting/hosting-crowd.ts')).hostingCrowd,
   },
   'hosting-cost': {
-    about: "A hosting Worker's use of quotas for a visit, an idle tab and a command",
+    about: "A hosting Worker's use of quotas for a visit, an idle tab, a command and a cursor",
     missing: missingWorkerd,
     load: async () => (await import('./hosting-cost.ts')).hostingCost,
   },

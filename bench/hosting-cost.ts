@@ -9,6 +9,7 @@ import { startWorker } from './start-worker.ts';
 import { atEnd, until, wait } from './watchdog.ts';
 
 const commandsPerVisit = 3;
+const mouseEventMs = 16;
 
 const config = {
   durable_objects: { bindings: [{ name: 'SIGNALING', class_name: 'HostingObject' }] },
@@ -55,5 +56,23 @@ export const hostingCost: Measure = async (report, { rounds = 1, isSmallest }) =
     await meter.count('idle-minute', rounds, () => pause(minuteMs));
   }
 
-  await Promise.all([measureVisit(), measureOpenPage()]);
+  /** These pages have no WebRTC, so the Worker relays the cursor. The counts include the idle traffic of all pages. */
+  async function measureCursor(pages: number): Promise<void> {
+    const { meter, group } = await startList();
+    for (let page = 1; page < pages; page++) {
+      const { host } = await countingPage();
+      atEnd(() => host.close());
+      const viewer = await host.join(list, group.invite);
+      await viewer.barrier();
+      viewer.presence.set({ x: 0, y: 0 });
+    }
+    await wait('the group to rest', minuteMs);
+    await meter.count(`cursor-minute.${pages}-tabs`, rounds, async () => {
+      const mouse = setInterval(() => group.presence.set({ x: Math.random(), y: Math.random() }), mouseEventMs);
+      await pause(minuteMs);
+      clearInterval(mouse);
+    });
+  }
+
+  await Promise.all([measureVisit(), measureOpenPage(), measureCursor(2), measureCursor(10)]);
 };

@@ -69,7 +69,10 @@ const expected: Readonly<Record<string, readonly string[]>> = {
     'hosting.{short,longest-log,largest-state}.peak',
   ],
   'hosting-crowd': ['hosting-crowd.2.{admitted,live,peak}'],
-  'hosting-cost': [`hosting-cost.{visit,command,idle-minute}.${billed}`],
+  'hosting-cost': [
+    `hosting-cost.{visit,command,idle-minute}.${billed}`,
+    `hosting-cost.cursor-minute.{2,10}-tabs.${billed}`,
+  ],
   'wan server-trips': ['wan.first-state.server/floor'],
   'wan webrtc-trips': ['wan.first-state.webrtc/floor'],
   'wan command-latency': [
