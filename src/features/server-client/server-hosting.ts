@@ -159,7 +159,7 @@ export class ServerHosting implements GroupFeature {
     return [...links].some(({ link, admission }) => link.isServerLink === true && admission.member === leader);
   }
 
-  /** Stops repeating the registration, which would wake a hibernating server. Only a running server changes its answer. */
+  /** Stops repeating the registration, which would wake a hibernating server for the same answer. */
   pause(): void {
     const { server } = this.status();
     if (server.isHosted && this.#isConnected && this.#context.replicas.networked.member.hasQuorum) return;

@@ -6,7 +6,7 @@ import type { Clock } from '../../clock.ts';
 
 /** This many attempts in a row follow the usual backoff, because a single failure may be an accident. */
 const promptAttempts = 2;
-/** The interval between further attempts, as a multiple of `LowShare.pauseMs`. A page can fail with each of its peers. */
+/** The interval between further attempts, as a multiple of `LowShare.pauseMs`. A page has many peers. */
 const pauseFactor = 60;
 
 export class RedialPause {

@@ -21,12 +21,6 @@ test('U5 U6 cursors and redials from other addresses cost a low share little', a
   expect(delayMs).toBeLessThan(13_000);
 });
 
-test('U7 a moving mouse keeps no object awake on a critical share, and its position arrives at midnight', async () => {
-  const { awake, card, latestMs } = await run('criticalShare');
-  expect({ awake, card }).toEqual({ awake: 0, card: 'saved' });
-  expect(latestMs).toBeLessThan(5000);
-});
-
 test('Z1 Z2 the object hibernates beside a tab that maxGroups refuses, and hosts it once a place is free', async () => {
   const { before, during, awake, hostedMs, card } = await run('strandedTab', 'maxGroups');
   expect({ awake, during, card }).toEqual({ awake: 0, during: before, card: 'saved' });

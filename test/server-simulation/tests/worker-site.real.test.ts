@@ -1,4 +1,4 @@
-/** Whole days of a site on a Worker with the default share. They run in virtual time, but take too long for the gate. */
+/** Whole days of a site on a Worker. They run in virtual time, but take too long for the gate. */
 import { expect, test } from 'vitest';
 import { startStories } from '../worker-site/run-stories.ts';
 import type { Stranding } from '../worker-site/stories.ts';
@@ -26,6 +26,16 @@ test(
     const { leaveMs, ...observed } = await run('idleDay');
     expect(observed).toEqual({ isAwake: false, shown: 10, remaining: 9, card: 'saved' });
     expect(leaveMs).toBeLessThan(10_000);
+  },
+);
+
+test(
+  'U7 a moving mouse keeps no object awake on a critical share, and its position arrives at midnight',
+  { timeout },
+  async () => {
+    const { awake, card, latestMs } = await run('criticalShare');
+    expect({ awake, card }).toEqual({ awake: 0, card: 'saved' });
+    expect(latestMs).toBeLessThan(5000);
   },
 );
 

@@ -3,7 +3,7 @@ import type { HostingContext, Sql } from '../../../src/server/edge/hosting/hosti
 
 type Row = Readonly<Record<string, string | number | undefined>>;
 
-/** Node 20 has no SQLite. This runs the plain statements of the hosting object, on tables keyed by their first column. */
+/** Node 20 has no SQLite. This runs the object's plain statements, on tables keyed by their first column. */
 function simulatedSql(): Sql {
   const tables = new Map<string, { readonly columns: readonly string[]; readonly rows: Map<unknown, Row> }>();
 

@@ -1,4 +1,4 @@
-/** A site on one of the Workers, and its visitors, in virtual time. A story runs in a worker thread: see `stories.ts`. */
+/** A site on one of the Workers, and its visitors, in virtual time. It needs a worker thread: see `worker.ts`. */
 import { RaftError } from '../../../src/errors.ts';
 import type { Group } from '../../../src/group/group.ts';
 import type { Host } from '../../../src/host/host.ts';
