@@ -133,7 +133,7 @@ class GroupBackup {
     return 'saved';
   }
 
-  /** Keeps a restore from bringing back an empty group that has expired, which would take one of the Worker's places. */
+  /** Keeps a restore from bringing back an empty group that has expired, which would take a place. */
   async markIfExpired(id: GroupId, present: readonly string[]): Promise<void> {
     const manifest = await this.#folder.intactManifest(id, () => undefined);
     if (manifest === null || manifest.isDeleted) return;

@@ -30,7 +30,7 @@ import { BackupFile } from '../../storage/read-backup.ts';
 const siteFile = 'site.json';
 
 interface SiteFile {
-  readonly format: typeof siteFormat;
+  readonly format: string;
   readonly origin: string;
   readonly maxGroupBytes: number;
   readonly formerKeys: KeyRing;

@@ -1,4 +1,4 @@
-/** The routes behind `flotilla backup` and `flotilla restore`, which `site-transfer.ts` lists. They run in the object. */
+/** The routes behind `flotilla backup` and `flotilla restore`, which `site-transfer.ts` lists. */
 import { RaftError } from '../../../errors.ts';
 import { bufferSource } from '../../../identity/crypto.ts';
 import { type GroupId, isGroupId } from '../../../ids.ts';
@@ -57,6 +57,8 @@ async function route(target: BackupTarget, opened: NamespaceServer, request: Req
   }
   const limit = maxUploadBytes(deps.settings);
   if (!(Number(request.headers.get('content-length') ?? Number.NaN) <= limit)) {
+    // The runtime would close the connection during the upload, and the client would not see the reason.
+    await request.body?.pipeTo(new WritableStream());
     return plain(413, `the request has more than ${limit} bytes, or no Content-Length`);
   }
   if (id !== '') return Response.json(await restoreSentGroup(deps, id, await unpackGroup(await request.blob())));

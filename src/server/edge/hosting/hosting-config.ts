@@ -21,11 +21,12 @@ const compaction = { entries: 1000, trailingEntries: 100 };
 /** Of the object's 128 MB. The rest is for the code, the connections and garbage. 50 groups with full logs fit. */
 const maxMemoryBytes = 64e6;
 
-/** This Worker has no backend, so the log suggests what a page can do. */
-const suggest: SuggestCommand = (operation) =>
-  operation === 'recover'
-    ? '`group.recover({ acceptDataLoss: true })` in the browser with the latest data'
-    : '`importStore` in a page, with an export of the group';
+/** This Worker has no backend, so the log suggests what a page can do, or the command that restores a folder. */
+const suggest: SuggestCommand = (operation, argument) => {
+  if (operation === 'recover') return '`group.recover({ acceptDataLoss: true })` in the browser with the latest data';
+  if (argument === 'BACKUP_FOLDER') return '`npx flotilla restore SITE_URL BACKUP_FOLDER`, unless it is still running';
+  return '`importStore` in a page, with an export of the group';
+};
 
 const validateOptions = callOptions<Options>({
   ...signalingValidators,

@@ -92,6 +92,7 @@ export async function restoreSentGroup(deps: ServerDeps, id: GroupId, files: Gro
   logLostCommands(settings, id, 'it was recovered without these commands, which its backup has', missing);
   // A repeated restore must report the missing commands again.
   if (outcome === 'restored' && missing.length === 0) await index.markBackedUp(id, markOf(manifest));
+  if (index.awaitedCount === 0) settings.logProblem('restore', null);
   return { outcome, missing };
 }
 
