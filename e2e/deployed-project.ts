@@ -13,7 +13,7 @@ interface WranglerConfig {
   readonly assets: { readonly directory: string };
 }
 
-const operatorToken = 'the-token-of-this-test';
+export const operatorToken = 'the-token-of-this-test';
 
 export class DeployedProject {
   readonly address: string;

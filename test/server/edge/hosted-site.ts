@@ -33,6 +33,12 @@ export async function flotilla(args: readonly string[], token: string = operator
   return { status, output: output + errors };
 }
 
+/** Matches a `Run` by its status and a part of its output. */
+export const ended = (status: number, part: string): object => ({
+  status,
+  output: expect.stringContaining(part) as unknown,
+});
+
 export const contentOf = (folder: string): Record<string, string> =>
   Object.fromEntries(readdirSync(folder).map((name) => [name, readFileSync(join(folder, name), 'base64')]));
 

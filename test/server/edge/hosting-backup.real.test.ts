@@ -15,14 +15,14 @@ import type { GroupId } from '../../../src/ids.ts';
 import { decodeManifest } from '../../../src/server/hosting/backup/backup-folder.ts';
 import { packGroup } from '../../../src/server/hosting/backup/site-transfer.ts';
 import { temporaryFolder } from '../hosting/fixture.ts';
-import { Browser, contentOf, flotilla, HostedSite, patiently } from './hosted-site.ts';
+import { Browser, contentOf, ended, flotilla, HostedSite, patiently } from './hosted-site.ts';
 import { workerEntry } from './hosting.ts';
 import { list } from './machines.ts';
 import { listedBy, operatorToken } from './operator.ts';
 
 vi.setConfig({ testTimeout: 180_000 });
 
-const refused = (text: string): object => ({ status: 2, output: expect.stringContaining(text) });
+const refused = (text: string): object => ended(2, text);
 
 async function board(site: HostedSite, item = 'milk'): Promise<Browser> {
   const browser = await new Browser(list).create(await site.address());
@@ -131,7 +131,8 @@ test('the routes need the token, and verify what they receive', async () => {
   };
   for (const path of ['', `/${one}`]) {
     expect((await fetch(site.worker.at(`/signaling/backup${path}`))).status).toBe(401);
-    expect(await put(path, packed(store), 'wrong')).toBe(401);
+    // The Worker reads nothing from a stranger, so a body could end in a broken connection.
+    expect(await put(path, '', 'wrong')).toBe(401);
     expect(await put(path, 'junk')).toBe(422);
     expect(await put(path, new Uint8Array(5e6))).toBe(413);
   }
@@ -197,7 +198,7 @@ test('an interrupted backup stays usable, and an interrupted restore loses nothi
   await site.worker.restartWithoutStorage();
   const interrupted = await flotilla(['restore', await failingAfter(3, site), site.folder, '--moved']);
   expect(interrupted).toEqual(refused('the quota is used up. The restore is unfinished'));
-  expect(await site.backUp()).toMatchObject({ status: 1, output: expect.stringContaining('restore is unfinished') });
+  expect(await site.backUp()).toMatchObject(ended(1, 'restore is unfinished'));
   await site.worker.kill();
   await site.worker.run();
   for (const owner of owners) await owner.open();
@@ -211,6 +212,20 @@ test('an interrupted backup stays usable, and an interrupted restore loses nothi
     await owner.write('tea');
     expect(owner.items).toEqual(['milk', 'eggs', 'tea']);
   }
+});
+
+test('a backup keeps the groups that the Worker lacks, but an empty one then counts as expired', async () => {
+  const site = await HostedSite.start();
+  const onlyKeys = join(temporaryFolder(), 'keys');
+  await site.backUp(onlyKeys);
+  const id = await closedBoard(site);
+  (await new Browser(list).create(await site.address())).leave();
+  expect(await site.backUp()).toEqual(ended(0, 'saved: 2,'));
+  await site.worker.restartWithoutStorage();
+  await site.restore(onlyKeys);
+  expect(await site.backUp()).toEqual(ended(0, 'saved: 0,'));
+  await site.restore();
+  expect(await listedBy(site.worker)).toMatchObject([{ id }]);
 });
 
 test('a restore does not use up the daily share of a page that is open', async () => {

@@ -1,7 +1,8 @@
 /** `flotilla backup` and `flotilla restore` around the loss of a hosting Worker's storage, under workerd. */
-import { readdirSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { Browser, HostedSite, patiently } from './hosted-site.ts';
+import { Browser, ended, HostedSite, patiently } from './hosted-site.ts';
 import { list, signedList } from './machines.ts';
 import { asOperator, listedBy } from './operator.ts';
 
@@ -30,22 +31,25 @@ describe.each([
     const waiting = await newBoard(site, 'saved');
     const away = await newBoard(site, 'saved');
     expect(await site.backUp()).toMatchObject(succeeded);
+    const younger = await newBoard(site, 'in no backup');
     await waiting.owner.write('newer');
     await away.owner.write('newer');
     away.owner.leave();
     await site.worker.restartWithoutStorage();
     await expect.poll(() => waiting.owner.group.status().server?.isHosted, patiently).toBe(false);
 
-    expect(await site.restore()).toMatchObject({ status: 0, output: expect.stringContaining('restored: 2,') });
+    expect(await site.restore()).toMatchObject(ended(0, 'restored: 2,'));
     expect(await site.address()).toBe(address);
     const [newcomer] = await Promise.all([writeAsNewcomer(away.link, 'after'), waiting.owner.write('after')]);
     expect(waiting.owner.items).toEqual(['saved', 'newer', 'after']);
     expect(newcomer.items).toEqual(['saved', 'after']);
+    await younger.owner.write('after');
+    expect(younger.owner.items).toEqual(['in no backup', 'after']);
     await (await away.owner.open()).write('back');
     await expect.poll(() => away.owner.reported, patiently).toEqual(['newer']);
     expect(away.owner.items).toEqual(['saved', 'after', 'back']);
 
-    expect(await site.restore()).toMatchObject({ status: 0, output: expect.stringContaining('already present: 2,') });
+    expect(await site.restore()).toMatchObject(ended(0, 'already present: 2,'));
     await newcomer.write('not rolled back');
     expect(newcomer.items).toEqual(['saved', 'after', 'back', 'not rolled back']);
   });
@@ -139,6 +143,44 @@ describe.each([
     await (await owner.open()).write('after');
     expect(owner.items).toEqual(['new', 'after']);
   });
+});
+
+test('does not roll back a hosted recovery whose browser had missed one in the backup', async () => {
+  const site = await HostedSite.start();
+  const outdated = await new Browser(list).create(await site.address());
+  const { invite } = outdated.group;
+  await outdated.write('old');
+  outdated.leave();
+  await site.backUp();
+  await site.worker.restartWithoutStorage();
+  await site.restore();
+  const other = await new Browser(list).open(invite);
+  for (let i = 0; i < 20; i++) await other.write('only in the backup');
+  other.leave();
+  await site.backUp();
+  await site.worker.restartWithoutStorage();
+  await (await outdated.open(invite, await site.address())).group.recover({ acceptDataLoss: true });
+  await outdated.write('recovered');
+  outdated.leave();
+
+  expect(await site.restore()).toEqual(ended(1, '#1-20'));
+  const newcomer = await new Browser(list).open(invite);
+  await newcomer.write('after');
+  expect(newcomer.items).toEqual(['old', 'recovered', 'after']);
+});
+
+test('without the keys, a group with access control continues after its owner has recovered it', async () => {
+  const site = await HostedSite.start();
+  const owner = await new Browser(signedList).create(await site.address());
+  await owner.write('old');
+  owner.leave();
+  await site.backUp();
+  for (const name of ['host-key.json', 'server-key.json']) rmSync(join(site.folder, name));
+  await site.worker.restartWithoutStorage();
+  expect(await site.restore()).toEqual(ended(0, 'an owner must recover'));
+  await (await owner.open(undefined, await site.address())).group.recover({ acceptDataLoss: true });
+  await owner.write('after');
+  expect(owner.items).toEqual(['old', 'after']);
 });
 
 test('keeps the removals that the backup or a connected browser knows', async () => {

@@ -1,4 +1,4 @@
-/** The change of a database's host key, with a crash at each write. `hosting-restore.real.test.ts` adds the browsers. */
+/** The change of a database's host key, with a crash at each write. */
 import { expect, test, vi } from 'vitest';
 import { identityOf, makeKeyBytes } from '../../../../src/identity/host-keys.ts';
 import { hostOf } from '../../../../src/ids.ts';
