@@ -11,6 +11,7 @@ const maxMessageLength = 300;
 interface Refusal {
   readonly code: string;
   readonly message: string;
+  readonly userMessage: unknown;
 }
 
 interface Explanation extends Pick<HostingStatus, 'loss' | 'isReplaced'> {
@@ -36,7 +37,7 @@ export const replacedServer: HostingStatus = notHosted(
   replaced,
 );
 
-function explain({ code, message }: Refusal): Explanation | undefined {
+function explain({ code, message, userMessage }: Refusal): Explanation | undefined {
   switch (code) {
     case 'deleted':
       return { forUsers: "the site's owner has deleted the group", loss: 'deleted' };
@@ -57,6 +58,8 @@ function explain({ code, message }: Refusal): Explanation | undefined {
     case 'too-many-groups':
       return { forUsers: 'it has no room for more groups' };
     case 'full':
+      if (typeof userMessage === 'string') return { forUsers: userMessage.slice(0, maxMessageLength) };
+      // Servers before 0.8 round their sizes up to whole megabytes, so those are left out.
       if (!message.includes('maxGroupBytes')) return { forUsers: 'it cannot store the group at the moment' };
       return { forUsers: 'the group is too large, so remove some of its content' };
     case 'read-only':
@@ -74,12 +77,13 @@ function explain({ code, message }: Refusal): Explanation | undefined {
 /** Returns the status after an error response to a registration. */
 export async function refusedBy(response: Response): Promise<HostingStatus> {
   const { status } = response;
-  const { code, message } = Object(await response.json().catch(() => null)) as Partial<Record<string, unknown>>;
+  const body: unknown = await response.json().catch(() => null);
+  const { code, message, userMessage } = Object(body) as Partial<Record<string, unknown>>;
   const general =
     status === 404
       ? 'it does not host groups at the moment (HTTP status 404)'
       : `it responded with HTTP status ${status}`;
   if (typeof message !== 'string') return notHosted(general);
-  const explanation = typeof code === 'string' ? explain({ code, message }) : undefined;
+  const explanation = typeof code === 'string' ? explain({ code, message, userMessage }) : undefined;
   return notHosted(message.slice(0, maxMessageLength), explanation ?? { forUsers: general });
 }

@@ -160,6 +160,7 @@ const scripts = {
     assert(page.isLedByServer);
     await fillTo(maxGroupBytes + 200);
     assert.match(page.board.status().server?.problem ?? '', /up to 200 kB per group/);
+    assert.match(page.board.status().problem ?? '', /too large \(201 kB of 200 kB\), so remove some of its content$/);
     await fillTo(maxGroupBytes / 2);
     await site.until(() => page.isLedByServer);
   },

@@ -34,6 +34,8 @@ export interface GroupProblem {
   readonly advice: string;
   /** Replaces `advice` in the log, if that has a figure whose every change would be logged. */
   readonly logLine?: string;
+  /** What the group's users can do about it. */
+  readonly userMessage?: string;
 }
 
 const leadershipRetryMs = 10_000;

@@ -121,13 +121,15 @@ export class SizeLimit implements GroupFeature {
   }
 
   /** Returns why the server does not host the group; null if it does. The line for the log omits the changing size. */
-  explain(staysWithServer: boolean): { readonly advice: string; readonly logLine: string } | null {
+  explain(staysWithServer: boolean): Readonly<Record<'advice' | 'logLine' | 'userMessage', string>> | null {
     if (this.#verdict.kind === 'fits') return null;
     const effect = staysWithServer ? 'its commands are delayed' : 'it continues in its browsers only';
     const withSize = (size: string): string =>
       `this server stores up to ${describeBytes(this.#limit)} per group, and this group has ${size}: ${effect}, ` +
       'until its state shrinks or the server is started with a larger --max-group-mb (maxGroupBytes)';
-    return { advice: withSize(describeBytes(this.#verdict.bytes)), logLine: withSize('more') };
+    const size = describeBytes(this.#verdict.bytes);
+    const userMessage = `the group is too large (${size} of ${describeBytes(this.#limit)}), so remove some of its content`;
+    return { advice: withSize(size), logLine: withSize('more'), userMessage };
   }
 
   /** The bytes of the entries in the log. */

@@ -13,6 +13,8 @@ import type { ServerDeps } from '../groups/server-deps.ts';
 export interface KeepRefusal {
   readonly code: 'too-many-groups' | 'full' | 'invalid' | 'recovering' | 'deleted' | 'one-group' | 'unavailable';
   readonly message: string;
+  /** For `full`: the reason for end users, with the sizes. */
+  readonly userMessage?: string | undefined;
 }
 
 /** Counts the groups that `maxGroups` limits. */
@@ -79,7 +81,8 @@ export class GroupRegistration {
     if (index.tombstones.has(id)) return deleted;
     const entry = await index.entry(id);
     const problem = hosted === null ? groups.problemOf(id) : hosted.sizeProblem;
-    if (problem?.cause === 'too-large') return { code: 'full', message: problem.advice };
+    if (problem?.cause === 'too-large')
+      return { code: 'full', message: problem.advice, userMessage: problem.userMessage };
     if (hosted === null) {
       if (entry !== null && !isIncomplete(entry) && (await database.group(id)) === null) await index.remove(id);
       if (groups.isDeferred(id)) return noMemory;
