@@ -12,10 +12,10 @@ import { withOperator } from '../../test/server/edge/operator.ts';
 import type { List } from '../../test/server/edge/pages.ts';
 import type { Measure } from '../measure.ts';
 import { startWorker } from '../start-worker.ts';
-import { step, until } from '../watchdog.ts';
+import { describeOnFailure, step, until } from '../watchdog.ts';
 import { IsolateMemory } from './isolate-memory.ts';
 
-const commands = 20;
+const commands = 10;
 const commandBytes = 200;
 /** How many groups are created at once. */
 const batch = 25;
@@ -29,7 +29,7 @@ async function createStored(address: string, count: number): Promise<(readonly [
   const create = async (): Promise<void> => {
     const page = await countingPage();
     const group = await page.host.create(list, signalingOf(address));
-    await until('the server to lead a new group', () => isLedByServer(group));
+    await until('the server to lead a new group', () => isLedByServer(group), 250);
     await group.propose('first', { timeoutMs: Infinity });
     stored.push([page, group.invite]);
     group.close();
@@ -74,7 +74,9 @@ export const hostingCrowd: Measure = async (report, { sizes = [200, 500], isSmal
         );
       }
       const isSettled = (group: List): boolean => finished.has(group) || isRefused(group);
-      await until('each group to finish or be refused', () => [...writes.keys()].every(isSettled));
+      const unsettled = (): List[] => [...writes.keys()].filter((group) => !isSettled(group));
+      describeOnFailure(() => `${unsettled().length} groups wait, the first with: ${unsettled()[0]?.status().problem}`);
+      await until('each group to finish or be refused', () => unsettled().length === 0, 1000);
       figure('admitted', finished.size, 'groups');
       figure('live', await memory.live(), 'MB');
       await Promise.all([...writes].map(([group, written]) => written.then(() => group.close())));

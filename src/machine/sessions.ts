@@ -72,7 +72,7 @@ export const defaultSessionLimits: SessionLimits = {
  * The fixed number of bytes that each outcome counts toward `outcomeBytes`, in addition to its result. Rejection
  * reasons are not counted, because their length may differ between members.
  */
-const outcomeOverhead = 512;
+export const outcomeOverhead = 512;
 
 interface Session {
   readonly proposer: NodeId;

@@ -131,18 +131,29 @@ const scripts = {
     }
     assert(pages.every((page) => page.isLedByServer) && site.linesWith('it is full').length === 0);
     const [largest = assert.fail(), ...others] = pages;
+    const { invite } = largest.board;
     await largest.visit(25, 100_000);
     await largest.write('card', 500_000);
-    await site.until(() => site.deps.groups.isDeferred(largest.board.id) || snapshotBytesIn(site, largest) > 2e6);
-    // The server's own results are empty, so the sessions take memory only once it has loaded them from a snapshot.
-    await site.restart();
-    await site.until(() => site.deps.groups.isDeferred(largest.board.id));
-    const written = largest.write('late', 1);
+    await site.until(() => snapshotBytesIn(site, largest) > 2e6);
+    await site.scheduler.sleep(5000);
+    const entry = await site.server.serving?.request(() => site.deps.index.entry(largest.board.id));
+    assert(entry && 'memoryBytes' in entry && Number(entry.memoryBytes) > 2e6);
+    // The results take memory only once the server has loaded them from a snapshot. Without the saved figure, as for a
+    // group that grows while it is loaded, the server learns that too late to defer the load.
+    await largest.tab.close();
+    await site.server.serving?.request(() =>
+      site.deps.groups.whileUnloaded(largest.board.id, () =>
+        site.deps.index.update(largest.board.id, { memoryBytes: undefined }),
+      ),
+    );
+    const returning = await site.join(invite);
+    await site.until(() => site.deps.groups.isDeferred(largest.board.id) && site.linesWith('it is full').length > 0);
+    const written = returning.write('late', 1);
     await Promise.all(others.map((page) => page.write('still', 1)));
     for (const page of others) await page.tab.close();
     await written;
-    await site.until(() => largest.isLedByServer);
-    assert.deepEqual(Object.keys(largest.board.state).sort(), ['card', 'late', 'visited']);
+    await site.until(() => returning.isLedByServer);
+    assert.deepEqual(Object.keys(returning.board.state).sort(), ['card', 'late', 'visited']);
   },
 
   /** A page knows the limit, and the size at which the server decides. */

@@ -54,6 +54,8 @@ export interface IndexEntry {
   readonly restore?: RestoreState | undefined;
   /** The group's size in bytes when the server handed it over to its browsers for exceeding the size limit. */
   readonly handedOverBytes?: number | undefined;
+  /** The memory that loading the group takes, if that is unusually much. See `MemoryBudget`. */
+  readonly memoryBytes?: number | undefined;
   /** The last measurement. It is valid while its `usedAt` is that of the entry. */
   readonly size?: StoredSize & { readonly usedAt: number };
   /** Whether a recovery or restore may have started a generation that has no backup yet. */

@@ -45,8 +45,6 @@ export class GroupSlot {
   firstSignInAt: number | null = null;
   /** The number of consecutive errors. The slot of a retry inherits it. */
   errors = 0;
-  /** The memory that the group took when it was unloaded for lack of it. The slot of a retry inherits it. */
-  memoryBytes: number | null = null;
   readonly #createdAt: number;
 
   constructor(context: HostingContext, id: GroupId, entry: IndexEntry = noEntry) {

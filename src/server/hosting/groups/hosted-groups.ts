@@ -135,11 +135,9 @@ export class HostedGroups {
     return state.kind === 'loading' ? state.done : state.kind === 'loaded' ? state.hosted : null;
   }
 
-  /** @param failed the slot of the attempt that this one retries */
-  #startLoading(id: GroupId, invite: GroupInvite | null, failed?: GroupSlot): GroupSlot {
+  #startLoading(id: GroupId, invite: GroupInvite | null, errors = 0): GroupSlot {
     const slot = new GroupSlot(this.#context, id);
-    slot.errors = failed?.errors ?? 0;
-    slot.memoryBytes = failed?.memoryBytes ?? null;
+    slot.errors = errors;
     this.#slots.set(id, slot);
     const load = (): Promise<HostedGroup | null> =>
       this.#loader.load(slot, invite, (reason) => this.#stopped(slot, reason));
@@ -174,7 +172,7 @@ export class HostedGroups {
     if (!slot.isVisited) {
       if (slot.problem?.cause === 'needs-restore') slot.report(null);
     } else if (!this.#context.isClosing) {
-      this.#startLoading(slot.id, invite, slot.state.kind === 'failed' ? slot : undefined);
+      this.#startLoading(slot.id, invite, slot.state.kind === 'failed' ? slot.errors : 0);
     }
   }
 

@@ -4,17 +4,14 @@
  */
 import { Queue } from '../../../queue.ts';
 
+const maxLoading = 16;
+
 export class LoadLimit {
   readonly #waiting = new Queue<() => void>();
-  readonly #maxLoading: number;
   #loading = 0;
 
-  constructor(maxLoading = 16) {
-    this.#maxLoading = maxLoading;
-  }
-
   async run<Result>(load: () => Promise<Result>): Promise<Result> {
-    if (this.#loading < this.#maxLoading) this.#loading++;
+    if (this.#loading < maxLoading) this.#loading++;
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));
     try {
       return await load();

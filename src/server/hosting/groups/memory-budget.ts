@@ -3,6 +3,7 @@
  * too high, so the budget is spent on estimates. `npm run bench -- hosting hosting-crowd` measures what they allow.
  */
 import type { GroupId } from '../../../ids.ts';
+import { outcomeOverhead } from '../../../machine/sessions.ts';
 import { SerialQueue } from '../../../queue.ts';
 import type { GroupSlot } from './group-slot.ts';
 import type { HostedGroup } from './hosted-group.ts';
@@ -12,10 +13,8 @@ import { LoadLimit } from './load-limit.ts';
 
 /** What the parts of a loaded group take, in bytes. The first two include a share of the garbage that they cause. */
 const costs = { group: 350_000, link: 50_000, entry: 200, session: 300 } as const;
-/** What is reserved for a group before it has been loaded: a long log within the default size limit. */
-const unknownGroupBytes = 1_200_000;
-/** The loads that may run at once. Each can turn out larger than its reservation. */
-const maxLoading = 4;
+/** What is reserved for a load, unless the index has a larger figure: a long log within the default size limit. */
+const usualBytes = 1_200_000;
 /** How far growing groups may exceed the budget before one with pages is unloaded. */
 const overdraftFactor = 1.2;
 /** The size of a log from which compacting it is worth the copy of a snapshot. */
@@ -68,7 +67,8 @@ export class MemoryBudget {
   readonly #slots: ReadonlyMap<GroupId, GroupSlot>;
   readonly #unloader: Unloader;
   readonly #maxBytes: number;
-  readonly #loads = new LoadLimit(maxLoading);
+  /** Without it, the reservations of many small groups that wake together would use up the budget. */
+  readonly #loads = new LoadLimit();
   /** Serializes the unloading, so that two loads do not count on the same room. */
   readonly #decisions = new SerialQueue();
   /** The groups that have been admitted, and are still loading. */
@@ -111,7 +111,7 @@ export class MemoryBudget {
 
   /** Returns whether a new group would be deferred, and logs that as a refusal. */
   refusesNewGroup(): boolean {
-    const isFull = this.#availableBytes < unknownGroupBytes;
+    const isFull = this.#availableBytes < usualBytes;
     if (isFull) this.#warn('full');
     return isFull;
   }
@@ -119,17 +119,17 @@ export class MemoryBudget {
   /** Runs `load` if there is room for the group. Otherwise defers the group, and resolves to null. */
   admit(slot: GroupSlot, load: () => Promise<HostedGroup | null>): Promise<HostedGroup | null> {
     return this.#loads.run(async () => {
+      // After a failed read, the load or the slot's retry reads the entry again.
+      slot.entry = (await this.#context.deps.index.entry(slot.id).catch(() => null)) ?? slot.entry;
       if (await this.#decisions.run(() => this.#reserve(slot)))
         return load().finally(() => this.#reserved.delete(slot));
-      // The entry lists the topics in which pages wait. After a failed read, the slot's retry reads it again.
-      slot.entry = (await this.#context.deps.index.entry(slot.id).catch(() => null)) ?? slot.entry;
       this.#defer(slot);
       return null;
     });
   }
 
   async #reserve(slot: GroupSlot): Promise<boolean> {
-    const bytes = slot.memoryBytes ?? unknownGroupBytes;
+    const bytes = slot.entry.memoryBytes ?? usualBytes;
     const usedBytes = await this.#unloadUnvisited(this.#maxBytes - bytes);
     if (usedBytes > 0 && usedBytes + bytes > this.#maxBytes) return false;
     this.#reserved.set(slot, bytes);
@@ -155,8 +155,8 @@ export class MemoryBudget {
   }
 
   /** Returns whether a deferred group can be loaded now. Call it after `tick`, in the order in which groups wait. */
-  takeRoomFor({ memoryBytes }: GroupSlot): boolean {
-    const bytes = memoryBytes ?? unknownGroupBytes;
+  takeRoomFor({ entry }: GroupSlot): boolean {
+    const bytes = entry.memoryBytes ?? usualBytes;
     if (bytes > this.#spareBytes) return false;
     this.#spareBytes = Math.min(this.#spareBytes, this.#maxBytes) - bytes;
     return true;
@@ -164,7 +164,9 @@ export class MemoryBudget {
 
   /** Reacts to the growth of the loaded groups, and updates the log. Call it about once per second. */
   tick(): void {
-    const usedBytes = this.#usedBytes();
+    const loaded = this.#loaded;
+    for (const one of loaded) this.#saveEstimate(one);
+    const usedBytes = this.#usedBytes(loaded);
     const isAnyDeferred = [...this.#slots.values()].some(({ isDeferred }) => isDeferred);
     this.#spareBytes = isAnyDeferred ? this.#availableBytes : 0;
     if (usedBytes > nearShare * this.#maxBytes) this.#warn(this.#warning ?? 'near');
@@ -172,6 +174,21 @@ export class MemoryBudget {
     if (usedBytes <= this.#maxBytes || this.#isShrinking) return;
     this.#isShrinking = true;
     this.#context.inBackground(this.#decisions.run(() => this.#shrink()).finally(() => (this.#isShrinking = false)));
+  }
+
+  /**
+   * Saves what the next load of a large group needs, or several could be loaded at once after a restart. The figure is
+   * rounded down to multiples of the usual reservation, so that it is rarely written.
+   */
+  #saveEstimate({ slot, hosted, bytes }: Loaded): void {
+    // A load also restores the results in the sessions, which a member without the machine does not compute.
+    const { outcomeBytes, size } = hosted.group.control.replica().member.components.machine.sessionUsage;
+    const unloadedResults = Math.max(0, hosted.size.sessionBytes + outcomeOverhead * size - outcomeBytes);
+    const multiple = Math.floor((bytes + unloadedResults) / usualBytes);
+    const memoryBytes = multiple > 1 ? multiple * usualBytes : undefined;
+    if (memoryBytes === slot.entry.memoryBytes) return;
+    slot.entry = { ...slot.entry, memoryBytes };
+    this.#context.inBackground(this.#context.deps.index.update(slot.id, { memoryBytes }));
   }
 
   async #shrink(): Promise<void> {
@@ -184,7 +201,6 @@ export class MemoryBudget {
       if (isOverdrawn && this.#unloader.mayUnload(slot, hosted)) {
         usedBytes -= bytes;
         expectedBytes -= bytes;
-        slot.memoryBytes = bytes;
         this.#defer(slot);
         hosted.group.close();
         this.#context.inBackground(slot.markUnloaded());

@@ -144,10 +144,15 @@ export class SizeLimit implements GroupFeature {
     return this.#log.bytes;
   }
 
+  /** The exempt bytes of the newest snapshot, as far as they have been measured. */
+  get sessionBytes(): number {
+    const { snapshot } = this.#member.raft;
+    return snapshot === null ? 0 : this.#sessions.inSnapshot(snapshot);
+  }
+
   get usage(): OwnUsage {
     const { raft, storage } = this.#member;
-    const { snapshot } = raft;
-    const state = snapshot === null ? 0 : snapshot.bytes - this.#sessions.inSnapshot(snapshot);
+    const state = (raft.snapshot?.bytes ?? 0) - this.sessionBytes;
     const exempt = this.#sessions.inStore(storage);
     return { stored: this.logBytes + (storage.retention?.bytes ?? state) - exempt, state, exempt };
   }
