@@ -23,7 +23,7 @@ export function SizeWarning() {
   }, [group, board, hasServer]);
 
   return (
-    <section className="refused" aria-label="Size of the board" aria-live="polite">
+    <section className="refused size" aria-label="Size of the board" aria-live="polite">
       {percent >= warnFromPercent && (
         <article>
           <p>{percent > 100 ? 'This board is full.' : `This board is ${percent}% full.`}</p>
