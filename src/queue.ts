@@ -49,6 +49,8 @@ export class Queue<Item> implements Iterable<Item> {
   }
 }
 
+const discard = (): void => undefined;
+
 /** Runs asynchronous actions one at a time, in the order in which they were queued. */
 export class SerialQueue {
   #last: Promise<unknown> = Promise.resolve();
@@ -56,7 +58,8 @@ export class SerialQueue {
   /** Runs `action` once all earlier actions have settled, whether they succeeded or failed. */
   run<Result>(action: () => Promise<Result>): Promise<Result> {
     const result = this.#last.then(action);
-    this.#last = result.catch(() => undefined);
+    // Drop the result too: a store's queue lasts as long as its database, and would retain the last log that was read.
+    this.#last = result.then(discard, discard);
     return result;
   }
 }
