@@ -8,11 +8,11 @@ test('a SerialQueue does not retain the result of its last action', async () => 
   const collectGarbage = runInNewContext('gc') as () => void;
   const queue = new SerialQueue();
   const result = await queue.run(() => Promise.resolve({})).then((value) => new WeakRef(value));
-  const afterCollection = (): object | undefined => {
+  const isCollected = (): boolean => {
     collectGarbage();
-    return result.deref();
+    return result.deref() === undefined;
   };
-  await expect.poll(afterCollection, { timeout: 5000 }).toBeUndefined();
+  await expect.poll(isCollected, { timeout: 5000 }).toBe(true);
   // This use keeps the queue itself alive.
   expect(await queue.run(() => Promise.resolve(1))).toBe(1);
 });
