@@ -1,6 +1,6 @@
 /** The daily shares and the hibernation of the real Workers' objects, in virtual time. The full tier has whole days. */
 import { expect, test } from 'vitest';
-import { startStories } from '../worker-site/run-stories.ts';
+import { startStories } from './stories-runner.ts';
 
 const run = await startStories();
 

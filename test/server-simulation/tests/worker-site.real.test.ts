@@ -1,6 +1,6 @@
 /** Whole days of a site on a Worker. They run in virtual time, but take too long for the gate. */
 import { expect, test } from 'vitest';
-import { startStories } from '../worker-site/run-stories.ts';
+import { startStories } from './stories-runner.ts';
 import type { Stranding } from '../worker-site/stories.ts';
 
 const run = await startStories();

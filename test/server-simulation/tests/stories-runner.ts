@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { afterAll } from 'vitest';
 import { bundleServerWorker } from '../../../scripts/simulate-server/bundle.ts';
-import type { Stories } from './stories.ts';
-import type { StoryResponse } from './worker.ts';
+import type { Stories } from '../worker-site/stories.ts';
+import type { StoryResponse } from '../worker-site/worker.ts';
 
 type RunStory = <Name extends keyof Stories>(
   name: Name,
@@ -12,7 +12,7 @@ type RunStory = <Name extends keyof Stories>(
 ) => Promise<Awaited<ReturnType<Stories[Name]>>>;
 
 export async function startStories(): Promise<RunStory> {
-  const bundle = await bundleServerWorker(null, new URL('./worker.ts', import.meta.url));
+  const bundle = await bundleServerWorker(null, new URL('../worker-site/worker.ts', import.meta.url));
   const worker = new Worker(bundle.path, { execArgv: [], resourceLimits: { maxYoungGenerationSizeMb: 192 } });
   afterAll(async () => {
     await worker.terminate();

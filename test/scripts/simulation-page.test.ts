@@ -1,12 +1,12 @@
 /** docs/internals/simulation.md names every fault, simulated or not, every situation, and every invariant. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { readInvariantIds } from '../../../scripts/rules/rule-ids.ts';
-import { pathsBelow } from '../../../scripts/shared/paths-below.ts';
-import { allProbes, earlyCommitProbes } from '../../../toolkit/simulation/checkers/probes.ts';
-import { allFaultKinds, faultsElsewhere } from '../../../toolkit/simulation/faults/fault-kinds.ts';
+import { readInvariantIds } from '../../scripts/rules/rule-ids.ts';
+import { pathsBelow } from '../../scripts/shared/paths-below.ts';
+import { allProbes, earlyCommitProbes } from '../../toolkit/simulation/checkers/probes.ts';
+import { allFaultKinds, faultsElsewhere } from '../../toolkit/simulation/faults/fault-kinds.ts';
 
-const page = readFileSync(new URL('../../../docs/internals/simulation.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../docs/internals/simulation.md', import.meta.url), 'utf8');
 
 describe('docs/internals/simulation.md', () => {
   it('names every fault', () => {
