@@ -16,7 +16,6 @@ import type { GroupId, HostId } from '../ids.ts';
 import type { Lane, LinkEnd, LinkPath, LinkProgress, LinkStatistics } from './link.ts';
 import type { GroupMessage, MemberMessage } from './messages.ts';
 import type { NetworkEvent } from './network-events.ts';
-import type { LowShareNotice } from './signaling/low-share.ts';
 
 export type { Lane, LinkProgress } from './link.ts';
 export { maxFrameBytes } from './link.ts';
@@ -545,6 +544,19 @@ export interface SignalingExtension {
   received(text: string): void;
   /** Called with each message to the server. Returns true if the client must not send it. */
   intercept(message: ClientMessage): boolean;
+}
+
+/** How far a page must slow down, because its address is using up its daily share of a Worker (U5). */
+export interface LowShare {
+  /** The shortest interval between two presence values that the page sends to the server, in milliseconds. */
+  readonly pauseMs: number;
+  /** Whether so little is left that presence must neither keep the server awake nor wake it. */
+  readonly isCritical: boolean;
+}
+
+export interface LowShareNotice extends LowShare {
+  /** For how long the notice holds, unless another replaces it. */
+  readonly forMs: number;
 }
 
 /** What a `SignalingExtension` can do with its connection. `SignalingClient` documents the members. */

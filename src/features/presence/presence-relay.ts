@@ -29,9 +29,9 @@ interface Offer {
 }
 
 /**
- * The interval between two values of one tab for a page with a low share, as a part of its `LowShare.pauseMs`. Receiving
- * costs that page acknowledgements and pongs. It is less than 1, so that a value which its sender has delayed by the
- * same pause is not delayed again.
+ * The interval between two values of one tab for a page with a low share, as a part of its `LowShare.pauseMs`.
+ * Receiving costs that page acknowledgements and pongs. It is less than 1, so that a value which its sender has delayed
+ * by the same pause is not delayed again.
  */
 const receivingPause = 3 / 4;
 

@@ -9,7 +9,7 @@ import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
 import { isLogOnly } from '../../machine/log-command.ts';
-import type { LowShareNotice } from '../../transport/signaling/low-share.ts';
+import type { LowShareNotice } from '../../transport/transport.ts';
 import { ConnectionHibernation, type HibernatingGroup } from './connection-hibernation.ts';
 
 type State =
@@ -17,7 +17,7 @@ type State =
   /** `before` is the last status with a link to the server. */
   | { readonly kind: 'hibernating'; readonly before: GroupStatus }
   | { readonly kind: 'waking'; readonly before: GroupStatus; readonly stopTimer: () => void }
-  /** The server hibernates, but has played no part in the group. No call waits for it, and the status stays as it is. */
+  /** The server hibernates, but has played no part in the group. No call waits for it, and the status is unchanged. */
   | { readonly kind: 'unserved'; readonly before: GroupStatus };
 
 /** What hibernation needs from presence. */

@@ -3,18 +3,7 @@
  * because the page's address is using up its daily share (U5).
  */
 import type { Clock } from '../../clock.ts';
-
-export interface LowShare {
-  /** The shortest interval between two presence values that the page sends to the server, in milliseconds. */
-  readonly pauseMs: number;
-  /** Whether so little is left that presence must neither keep the server awake nor wake it. */
-  readonly isCritical: boolean;
-}
-
-export interface LowShareNotice extends LowShare {
-  /** For how long the notice holds, unless another replaces it. */
-  readonly forMs: number;
-}
+import type { LowShare, LowShareNotice } from '../transport.ts';
 
 const prefix = '{"type":"low-share",';
 /** The limits on what a server can request. It is not trusted. */

@@ -21,8 +21,14 @@ import { serverKeyOf } from '../../identity/invite.ts';
 import { bufferBytes } from '../../realms.ts';
 import { Backoff } from '../../retry.ts';
 import type { NetworkEvent } from '../network-events.ts';
-import type { ConnectionProblem, SignalingControl, SignalingExtension, SignalingState } from '../transport.ts';
-import { LatestLowShare, type LowShareNotice } from './low-share.ts';
+import type {
+  ConnectionProblem,
+  LowShareNotice,
+  SignalingControl,
+  SignalingExtension,
+  SignalingState,
+} from '../transport.ts';
+import { LatestLowShare } from './low-share.ts';
 import { parseServerMessage } from './parse-server-message.ts';
 import type { SharedSocket, SignalingChannel, SignalingChannelListener } from './signaling-channel.ts';
 import { problemOf, SignalingTopics, type TopicConnection } from './signaling-topics.ts';

@@ -1,5 +1,5 @@
 /** Limits each address's share of the account's daily quotas: of requests, of rows written and of rows read. */
-import type { LowShare } from '../../../transport/signaling/low-share.ts';
+import type { LowShare } from '../../../transport/transport.ts';
 import type { SignalingConfig } from '../signaling/config.ts';
 import { costs, type CountStorage, DailyBudget } from '../signaling/daily-budget.ts';
 import { LowShareNotices } from '../signaling/low-share-notices.ts';

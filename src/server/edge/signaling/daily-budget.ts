@@ -1,5 +1,5 @@
 /** Limits each address's share of the account's daily requests. The counts are all that the object stores. */
-import type { LowShare } from '../../../transport/signaling/low-share.ts';
+import type { LowShare } from '../../../transport/transport.ts';
 import { lowShareOf } from './low-share-notices.ts';
 
 /** The synchronous key-value storage of a Durable Object. */

@@ -1,5 +1,6 @@
 /** Decides when an address's daily share is low (U5), and tells its pages. Both Workers use it. */
-import { encodeLowShare, type LowShare } from '../../../transport/signaling/low-share.ts';
+import { encodeLowShare } from '../../../transport/signaling/low-share.ts';
+import type { LowShare } from '../../../transport/transport.ts';
 
 const dayMs = 86_400_000;
 /**

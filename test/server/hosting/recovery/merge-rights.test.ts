@@ -50,6 +50,7 @@ function branchOf(term: number, operations: readonly Operation[], isCompacted: b
     log: { generation: [], read: noSnapshot, state: { ...emptyState([]), start, snapshot } },
     checkpoint: { generation: [], index, version: 1, table: table.encode() },
     table,
+    release: null,
     machine: { lastOf, isForgotten: () => false, sessionProgress: [[session, index]], dueSince: null, time: 0 },
     proposals: isCompacted ? [] : proposals,
   };
