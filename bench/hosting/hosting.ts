@@ -79,7 +79,9 @@ export const hosting: Measure = async (report, { rooms = 50, isSmallest }) => {
     const peak = await memory.peakDuring(async () => {
       for (const group of groups) await grow(group, Math.ceil(scale * commands), scale * share);
       await until('the object to hibernate', () => groups.every((group) => group.status().server?.isHibernating));
-      await reportCost(`${phase}.waking`, () => Promise.all(groups.map((group) => group.propose('wake'))));
+      // The time is a result, so only the watchdog limits it.
+      const wake = (group: List): Promise<unknown> => group.propose('wake', { timeoutMs: Infinity });
+      await reportCost(`${phase}.waking`, () => Promise.all(groups.map(wake)));
     });
     figure(`${phase}.peak`, peak, 'MB');
     figure(`${phase}.live`, await memory.live(), 'MB');
