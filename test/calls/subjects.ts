@@ -39,6 +39,7 @@ export function ofGroup(group: List): Subject[] {
         log: { right: [3] },
         digest: { right: [] },
         metrics: { right: [] },
+        size: { right: [] },
         on: { right: ['state', listener] },
         predict: { right: [{ settled: Promise.resolve(0) }] },
         propose: { right: ['x', { ...later, expiresInMs: 500 }], isAsync: true },
