@@ -357,7 +357,7 @@ function newestWithoutAccessControl(
   if (hasPeople === undefined) return anyVersion;
   let newest = version;
   while (newest > 0 && hasPeople(newest)) newest--;
-  // No code has the numbers just below the first release, so a group that started with one would halt for good.
+  // No code has the numbers just below the first release, so a group that started with one would halt forever.
   const nearest = machine.forProposals(newest);
   return nearest.fingerprint !== undefined && nearest.version !== newest ? 0 : newest;
 }

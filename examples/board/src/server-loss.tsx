@@ -18,9 +18,9 @@ export function ContinueFromHere({ reopen }: { reopen: () => void }) {
         keeps your changes meanwhile.
       </p>
       <p>
-        If you continue now, the board goes on as you see it here, and{' '}
-        <b>loses the changes that this browser has not seen</b>. Whoever has such changes is offered to add them again.
-        Agree with the others on who continues: it should be the person who used the board last.
+        If you continue now, the board continues as you see it here, and{' '}
+        <b>loses the changes that this browser has not seen</b>. Users who have such changes are offered to add them
+        again. Agree with the others on who continues: it should be the person who used the board last.
       </p>
       {error !== undefined && <p role="alert">{sentenceOf(error)}</p>}
       <button className="danger" onClick={recover}>

@@ -57,7 +57,7 @@ export class Page {
     return this.tab.run(() => this.board.propose(command, { timeoutMs: Infinity }));
   }
 
-  /** Leaves in the log what so many visits do: a session each, with its last result. Reconnecting is slower. */
+  /** Leaves in the log what a number of visits do: a session each, with its last result. Reconnecting is slower. */
   async visit(visits: number, resultBytes: number): Promise<void> {
     for (let visit = 0; visit < visits; visit++) {
       await this.write('visited', 1, resultBytes);

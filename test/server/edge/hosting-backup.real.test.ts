@@ -47,7 +47,7 @@ function copyOf(folder: string): string {
   return copy;
 }
 
-/** Starts a proxy that passes so many requests on to a site, and then answers as a Worker without quota does. */
+/** Starts a proxy that forwards a number of requests to a site, and then answers as a Worker without quota. */
 async function failingAfter(requests: number, { worker }: HostedSite): Promise<string> {
   let left = requests;
   const proxy = createServer((request, response) => {

@@ -76,7 +76,7 @@ export class HostingBudget {
     if (elapsedMs <= attributionMs && this.#exemptions === 0) this.#latest.rowCost += rows * rowCosts[kind];
   }
 
-  /** Runs an operator's request. Its rows would otherwise use up the share of whoever has sent the latest message. */
+  /** Runs an operator's request. Its rows would otherwise be charged to the sender of the latest message. */
   async withoutCharge<Result>(action: () => Promise<Result>): Promise<Result> {
     this.#exemptions++;
     try {
