@@ -19,6 +19,7 @@ export interface OptimisticStateInit<State> {
     readonly canPreview: boolean;
     preview(): OptimisticPreview<State>;
   };
+  /** `list` is another array after each change. */
   readonly proposals: { readonly list: readonly ProposalHandle[] };
   /** Returns the current user: null if the user may not write, and undefined without access control. */
   readonly author?: () => Author | null | undefined;
@@ -41,6 +42,8 @@ interface TriedProposal extends PreviewedCommand {
 export class OptimisticState<State> {
   readonly #init: OptimisticStateInit<State>;
   #previewed: PreviewedState<State> | null = null;
+  /** The list of proposals that `#previewed` is complete for. */
+  #previewedList: readonly ProposalHandle[] | null = null;
   /** The applied index at which `#lookup` was filled for a list, so that asking for all its commands is linear. */
   readonly #askedAt = new WeakMap<readonly ProposalHandle[], Index>();
   readonly #lookup = new WeakMap<ProposalHandle, TriedProposal>();
@@ -77,18 +80,25 @@ export class OptimisticState<State> {
 
   /** Brings the preview up to date. Returns null if there is no command to preview. */
   #update(): PreviewedState<State> | null {
-    const { machine, proposals, position, id: proposer } = this.#init;
-    const author = this.#init.author?.();
+    const { machine, proposals, position } = this.#init;
     if (!machine.canPreview) {
       const remedy = 'define `fork` on the machine, or use `state`';
       throw new RaftError('NOT_SUPPORTED', `this machine cannot be copied for optimistic updates: ${remedy}`);
     }
-    const list = proposals.list.filter(({ held }) => held === undefined);
-    if (list.length === 0) {
-      this.#previewed = null;
-      return null;
-    }
     const { index, term } = position();
+    // Every optimistic hook reads the state on every render, so an unchanged one must cost nothing.
+    if (proposals.list === this.#previewedList && index === (this.#previewed?.index ?? index)) return this.#previewed;
+    this.#previewedList = null;
+    const list = proposals.list.filter(({ held }) => held === undefined);
+    this.#previewed = list.length === 0 ? null : this.#extended(list, index, term);
+    this.#previewedList = proposals.list;
+    return this.#previewed;
+  }
+
+  /** Returns a preview of all of `list`. Applies only the commands that the previous preview lacks, if it is valid. */
+  #extended(list: readonly ProposalHandle[], index: Index, term: Term): PreviewedState<State> {
+    const { machine, id: proposer } = this.#init;
+    const author = this.#init.author?.();
     this.#previewed = this.#continued(index, list) ?? { index, preview: machine.preview(), tried: [] };
     const { preview, tried } = this.#previewed;
     for (const proposal of list.slice(tried.length)) {

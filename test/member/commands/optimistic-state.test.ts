@@ -26,18 +26,26 @@ const machine = defineMachine({
 class Proposer {
   readonly #replica = new ReplicatedMachine(machine);
   #index = 0;
-  readonly #pending: { -readonly [Field in keyof ProposalHandle]: ProposalHandle[Field] }[] = [];
+  readonly #proposals = { list: [] as { -readonly [Field in keyof ProposalHandle]: ProposalHandle[Field] }[] };
+  /** How often the optimistic state has looked at a pending command. */
+  visits = 0;
   readonly #optimistic = new OptimisticState({
     id: 'me' as NodeId,
     machine: this.#replica,
-    proposals: { list: this.#pending },
+    proposals: this.#proposals,
     position: () => ({ index: this.#index, term: 1 }),
   });
 
   propose(command: string): void {
     const payload = encodeCommand(machine, command);
     const rest = { time: 5, wallTime: 5, sequence: null, outboxState: 'not-kept' as const, withdraw: () => false };
-    this.#pending.push({ payload, appliedAt: null, ...rest });
+    const held = {
+      get: (): void => {
+        this.visits++;
+      },
+    };
+    const proposal = Object.defineProperty({ payload, appliedAt: null, ...rest }, 'held', held);
+    this.#proposals.list = [...this.#proposals.list, proposal];
     this.look();
   }
 
@@ -47,13 +55,13 @@ class Proposer {
   }
 
   commitNext(command: string): void {
-    const next = this.#pending[0];
+    const [next, ...rest] = this.#proposals.list;
     if (next !== undefined) next.appliedAt = this.#commit(command);
-    this.#pending.shift();
+    this.#proposals.list = rest;
   }
 
   outcomes(): unknown[] {
-    return this.#pending.map((proposal) => this.#optimistic.outcomeOf(proposal));
+    return this.#proposals.list.map((proposal) => this.#optimistic.outcomeOf(proposal));
   }
 
   commitOther(command: string): void {
@@ -79,6 +87,15 @@ test('later pending commands are not reapplied when the first one commits as pre
   proposer.propose('d');
   proposer.commitNext('b');
   expect(proposer.look()).toEqual({ state: ['a', 'b', 'c', 'd'], tries: 0 });
+});
+
+test('reading an unchanged optimistic state visits no pending command', () => {
+  const proposer = new Proposer();
+  for (const command of ['a', 'b', 'c']) proposer.propose(command);
+  const { visits } = proposer;
+  expect(visits).toBeGreaterThan(0);
+  expect(proposer.look()).toEqual({ state: ['a', 'b', 'c'], tries: 0 });
+  expect(proposer.visits).toBe(visits);
 });
 
 test('all pending commands are reapplied after a command of another member commits', () => {
