@@ -10,8 +10,8 @@ import { SendBudget } from './flow-control.ts';
 import {
   abortTransfer,
   hasFailed,
-  isMostlyMembership,
   newTransfer,
+  prefersSnapshot,
   requestParts,
   retryTicks,
   tickCatchUp,
@@ -150,7 +150,7 @@ function respond(replica: RaftState, to: NodeId, subscriber: Subscriber): void {
   // The subscriber's commit index may be ahead of ours.
   const prevIndex = Math.min(subscriber.commit, log.commit);
   const prevTerm = log.termAt(prevIndex);
-  if (prevTerm === undefined || (isNewcomer && isMostlyMembership(replica))) {
+  if (prevTerm === undefined || (isNewcomer && prefersSnapshot(replica))) {
     beginTransfer(replica, to, subscriber);
     return;
   }

@@ -26,16 +26,21 @@ export function beginTransfer(replica: RaftState, to: NodeId, progress: Progress
  */
 export function offerSnapshot(replica: RaftState, to: NodeId, progress: Progress): boolean {
   const isNewcomer = progress.next === 1 && progress.sentSnapshotIndex === 0;
-  if (isNewcomer && progress.recentlyActive && isMostlyMembership(replica)) startTransfer(replica, to, progress);
+  if (isNewcomer && progress.recentlyActive && prefersSnapshot(replica)) startTransfer(replica, to, progress);
   return progress.transfer !== null;
+}
+
+/** Returns whether a replica without a log is offered the snapshot although no entry is compacted (K16). */
+export function prefersSnapshot(replica: RaftState): boolean {
+  return replica.options.newcomersSkipLog === true ? replica.snapshot !== null : isMostlyMembership(replica);
 }
 
 /**
  * Returns whether the configuration entries that the snapshot covers exceed `maxMembershipBytes`, and outweigh the
- * other entries and the snapshot together (K16). Each repeats the whole configuration. Any other log is worth its
+ * other entries and the snapshot together. Each repeats the whole configuration. Any other log is worth its
  * download, because it gives a newcomer the history of commands.
  */
-export function isMostlyMembership({ log, snapshot, options }: RaftState): boolean {
+function isMostlyMembership({ log, snapshot, options }: RaftState): boolean {
   if (snapshot === null || options.maxMembershipBytes === undefined) return false;
   let membershipBytes = 0;
   for (let index = log.startIndex + 1; index <= snapshot.index; index++) {

@@ -135,11 +135,13 @@ export function memberOptions(
     ...logTailOf(snapshots),
     ...(settings?.raft ?? defaultMemberOptions.raft),
   };
+  const newcomersSkipLog = snapshots?.newcomersSkipLog === true;
   const options = {
     autopilot: autopilot === false ? null : policy,
     keepsHiddenPhones: hasServer || (typeof autopilot === 'object' && autopilot.hiddenMs !== undefined),
     // A server restores its change feeds and merges histories from the logs of pages, so they need the whole log.
-    snapshotsForNewcomers: snapshots?.forNewcomers === true && !hasServer,
+    snapshotsForNewcomers: (snapshots?.forNewcomers === true || newcomersSkipLog) && !hasServer,
+    newcomersSkipLog,
     isGuest: guest,
     snapshots: snapshotOptionsOf(snapshots),
     restAfterTicks: restAfterMs / defaultMemberOptions.tickMs,

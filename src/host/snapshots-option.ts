@@ -8,8 +8,8 @@ import type { SnapshotOptions } from '../member/snapshots/snapshot-options.ts';
 export interface SnapshotPolicy {
   /**
    * A snapshot is taken when this many log entries have been applied since the last one, or earlier if they exceed both
-   * 4 MiB and the size of that snapshot. At least 1. Default: 10,000, and fewer if the member is idle or commands are
-   * signed.
+   * 4 MiB and the size of that snapshot. At least 1. Default: 10,000, and fewer if the member is idle, if commands are
+   * signed, or with `newcomersSkipLog`.
    */
   readonly threshold?: number | undefined;
   /**
@@ -33,6 +33,12 @@ export interface SnapshotPolicy {
    * in a group with a server. Default: false.
    */
   readonly forNewcomers?: boolean | undefined;
+  /**
+   * Whether this member sends a newcomer its newest snapshot instead of any log, so that the newcomer need not run the
+   * earlier commands. Its `commands()` cannot list them. Includes `forNewcomers`. Has no effect in a group with a
+   * server. Default: false.
+   */
+  readonly newcomersSkipLog?: boolean | undefined;
 }
 
 export const validateSnapshotPolicy: Validator = callOptions<SnapshotPolicy>({
@@ -42,6 +48,7 @@ export const validateSnapshotPolicy: Validator = callOptions<SnapshotPolicy>({
   // A member may still be receiving the second-newest snapshot (K9).
   retain: integerInRange(2, 32),
   forNewcomers: flag,
+  newcomersSkipLog: flag,
 });
 
 export function snapshotOptionsOf({ threshold, intervalMs }: SnapshotPolicy = {}): SnapshotOptions {

@@ -126,6 +126,7 @@ export function createComponents<State, Command, Result>(
   const machine = new ReplicatedMachine(store?.definition ?? init.machine, init.sessions, memberPolicy.commands);
   const groupClock = new GroupClock(clock, machine);
   const forNewcomers = settings.snapshotsForNewcomers === true && !isLogOnly(init.machine.version);
+  const newcomersSkipLog = forNewcomers && settings.newcomersSkipLog === true;
   const offerRequests: OfferRequests = {
     // The leader enforces only the permissions that it has applied, so it must commit a change of them first (P16).
     asksForOffers: (peer) => peers.asksForOffers(peer) && !policy.membership.hasUnappliedOperation,
@@ -135,7 +136,7 @@ export function createComponents<State, Command, Result>(
   const raft = startCore(init, transport, offerRequests, {
     leavesVote: !isLogOnly(init.machine.version),
     persistsFirst: isLogOnly(init.machine.version),
-    ...(forNewcomers && { maxMembershipBytes }),
+    ...(forNewcomers && { maxMembershipBytes, newcomersSkipLog }),
     ...logTailFor(snapshotOptions, init.machine),
     repeatsReads: true,
     ...settings.raft,
@@ -167,6 +168,7 @@ export function createComponents<State, Command, Result>(
     options: snapshotOptions,
     idleTicks: electionTicks,
     forNewcomers,
+    newcomersSkipLog,
     forgetCommands: (index) => applier.forgetCommands(index),
     isSigned: () => signing.isActive,
     originCheck: () => originCheck,

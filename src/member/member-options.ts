@@ -70,6 +70,8 @@ export interface MemberOptions {
   readonly keepsHiddenPhones?: boolean | undefined;
   /** Whether newcomers receive a snapshot instead of a log of admissions (K16). @internal */
   readonly snapshotsForNewcomers?: boolean | undefined;
+  /** Whether newcomers receive a snapshot instead of any log (K16). Needs `snapshotsForNewcomers`. @internal */
+  readonly newcomersSkipLog?: boolean | undefined;
   /** Whether this member takes no vote (V15). @internal */
   readonly isGuest?: boolean | undefined;
   /** The ticks without use after which the leader of a visible group rests (E25). Default: never. */

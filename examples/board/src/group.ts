@@ -19,6 +19,7 @@ export const options = {
   presence,
   outbox: true, // changes stay on disk until they are saved, so that they survive a reload
   earlyCommit: true, // saving takes one round trip instead of two, in small or hosted groups
+  snapshots: { newcomersSkipLog: true }, // the board shows no history, so a new user need not replay it
   ...network,
 };
 

@@ -6,8 +6,8 @@ import type { MachineDefinition } from '../../machine/machine.ts';
 
 export interface SnapshotOptions {
   /**
-   * A snapshot is taken when this many entries have been applied since the last one. With signed commands, a tenth as
-   * many suffice while the last snapshot is smaller than `bytes`.
+   * A snapshot is taken when this many entries have been applied since the last one. With signed commands or
+   * `newcomersSkipLog`, a tenth as many suffice while the last snapshot is smaller than `bytes`.
    */
   readonly entries: number;
   /**

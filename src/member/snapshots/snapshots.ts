@@ -29,8 +29,8 @@ const idleAmplification = 8;
  */
 const membershipIntervalBytes = 16 * 1024;
 
-/** With signed commands and a small state, `SnapshotOptions.entries` is divided by this factor. */
-const signedEntriesDivisor = 10;
+/** With a small state, signed commands and `newcomersSkipLog` divide `SnapshotOptions.entries` by this factor. */
+const shortIntervalDivisor = 10;
 
 /** The size of a stored snapshot chunk, in bytes. Chromium stores larger values separately, which is slow. */
 const partBytes = 60 * 1024;
@@ -60,6 +60,8 @@ export interface SnapshotsInit
   readonly idleTicks: number;
   /** See `MemberOptions.snapshotsForNewcomers`. */
   readonly forNewcomers: boolean;
+  /** See `MemberOptions.newcomersSkipLog`. */
+  readonly newcomersSkipLog: boolean;
   /**
    * Returns whether commands are signed. If so, a restart has to verify every command after the last snapshot again.
    */
@@ -236,11 +238,12 @@ export class Snapshots {
 
   /** Whether the log has grown by a regular snapshot interval. */
   get isDue(): boolean {
-    const { raft, options, isSigned } = this.#init;
+    const { raft, options, isSigned, newcomersSkipLog } = this.#init;
     const last = raft.snapshot?.bytes ?? 0;
-    // Writing a small state is faster than verifying a thousand signatures after a restart.
-    const isShortened = !options.isExact && isSigned() && last < options.bytes;
-    const entries = isShortened ? options.entries / signedEntriesDivisor : options.entries;
+    // Writing a small state is faster than verifying a thousand signatures after a restart. And a newcomer to
+    // a group that is never idle runs every command after the last snapshot.
+    const isShortened = !options.isExact && (isSigned() || newcomersSkipLog) && last < options.bytes;
+    const entries = isShortened ? options.entries / shortIntervalDivisor : options.entries;
     return this.#entries >= entries || this.#bytes >= Math.max(options.bytes, last);
   }
 
