@@ -3,6 +3,7 @@ import { useEffect } from 'react';
 import { BoardColumns } from './columns.tsx';
 import { Share } from './dialogs.tsx';
 import { useStoredDrafts } from './drafts.ts';
+import { useGroup } from './group.ts';
 import { LostWork } from './lost-work.tsx';
 import { People } from './people.tsx';
 import { RefusedCards } from './refused-cards.tsx';
@@ -14,8 +15,9 @@ import { useChanges } from './use-changes.ts';
 import { WaitingChanges } from './waiting-changes.tsx';
 
 export function BoardView({ reopen }: { reopen: () => void }) {
-  const { change, undo, redo, notice, setNotice } = useChanges();
-  useStoredDrafts(change);
+  const group = useGroup();
+  const { change, undo, redo, notice, setNotice } = useChanges(group);
+  useStoredDrafts(group, change);
 
   useEffect(() => {
     function onKeyDown({ ctrlKey, metaKey, shiftKey, key, target }: KeyboardEvent) {

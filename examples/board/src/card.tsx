@@ -1,35 +1,10 @@
-import { Accessibility, defaultPreset, KeyboardSensor, PointerSensor } from '@dnd-kit/dom';
-import type { DragEndEvent, DragOverEvent, DragStartEvent } from '@dnd-kit/react';
-import { isSortable, useSortable } from '@dnd-kit/react/sortable';
-import { type KeyboardEvent, useRef } from 'react';
+import { useSortable } from '@dnd-kit/react/sortable';
+import { type KeyboardEvent, memo, useRef } from 'react';
 import { flushSync } from 'react-dom';
-import { type Card, type ColumnId, columnRules, maxTextLength } from './board.ts';
+import { type Card, type ColumnId, maxTextLength } from './board.ts';
+import { dragHelpId } from './dragging.tsx';
 import { isComposing, useDraft } from './drafts.ts';
 import type { Change } from './use-changes.ts';
-
-export const dragSettings = {
-  sensors: [
-    KeyboardSensor,
-    // A mouse or a long touch drags the whole card, and the keyboard its handle.
-    PointerSensor.configure({
-      activatorElements: ({ element }) => [element],
-      preventActivation: ({ target }) => target instanceof HTMLTextAreaElement,
-    }),
-  ],
-  plugins: [
-    ...defaultPreset.plugins,
-    Accessibility.configure({
-      announcements: {
-        dragstart: ({ operation }: DragStartEvent) => `Picked up ${operation.source?.data.text}.`,
-        dragover: ({ operation: { target } }: DragOverEvent) => {
-          const column = (isSortable(target) ? target.group : target?.id) as ColumnId | undefined;
-          return column && `${columnRules[column].name}${isSortable(target) ? `, place ${target.index + 1}` : ''}`;
-        },
-        dragend: ({ canceled }: DragEndEvent) => (canceled ? 'Cancelled.' : 'Dropped.'),
-      },
-    }),
-  ],
-};
 
 type Props = { card: Card; column: ColumnId; index: number; change: Change };
 
@@ -53,9 +28,10 @@ function keepCaret(editor: HTMLTextAreaElement) {
   };
 }
 
-export function CardView({ card, column, index, change }: Props) {
+// The reducer keeps the objects of unchanged cards, so `memo` skips them.
+export const CardView = memo(function CardView({ card, column, index, change }: Props) {
   const { id, text } = card;
-  const { ref, handleRef } = useSortable({ id, index, group: column, data: card });
+  const { ref, handleRef, isDragging } = useSortable({ id, index, group: column, data: card });
   const draft = useDraft(id, text, change);
   const textButton = useRef<HTMLButtonElement>(null);
 
@@ -74,7 +50,15 @@ export function CardView({ card, column, index, change }: Props) {
 
   return (
     <li ref={ref} className="card">
-      <button ref={handleRef} className="handle" aria-label={`Move ${text}`} />
+      <button
+        ref={handleRef}
+        className="handle"
+        aria-label={`Move ${text}`}
+        aria-roledescription="draggable"
+        aria-describedby={dragHelpId}
+        aria-pressed={isDragging}
+        tabIndex={0}
+      />
       {draft.text === undefined ? (
         <button ref={textButton} className="text" title="Edit" onClick={edit}>
           {text}
@@ -99,4 +83,4 @@ export function CardView({ card, column, index, change }: Props) {
       />
     </li>
   );
-}
+});

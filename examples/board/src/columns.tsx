@@ -4,8 +4,9 @@ import { DragDropProvider, type DragMoveEvent, useDroppable } from '@dnd-kit/rea
 import { useVersions } from 'flotilla/react';
 import { type ReactNode, type SubmitEvent, useState } from 'react';
 import { type ColumnId, type Columns, columnIds, columnRules, findCard, maxTextLength } from './board.ts';
-import { CardView, dragSettings } from './card.tsx';
+import { CardView } from './card.tsx';
 import { useDraft } from './drafts.ts';
+import { Announcer, dragSettings } from './dragging.tsx';
 import { useReplicated } from './group.ts';
 import { Cursors } from './people.tsx';
 import { cardAfterDrop, placeInFreeSpace, withCardAt } from './placement.ts';
@@ -61,6 +62,7 @@ export function BoardColumns({ change }: { change: Change }) {
           </Column>
         ))}
       </div>
+      <Announcer />
     </DragDropProvider>
   );
 }

@@ -4,7 +4,7 @@
  */
 import { type KeyboardEvent, useEffect, useEffectEvent, useSyncExternalStore } from 'react';
 import { type Board, columnIds, type Command, findCard } from './board.ts';
-import { useGroup } from './group.ts';
+import { type BoardGroup, useGroup } from './group.ts';
 import { claimDrafts, deleteDraft, type Draft, isDeletionOf, releaseDrafts, storeDraft } from './stored-drafts.ts';
 import type { Change } from './use-changes.ts';
 
@@ -76,9 +76,7 @@ export function useDraft(field: string, was: string, change: Change) {
 export const useHasUnsavedText = () => useSyncExternalStore(subscribe, () => [...shown.values()].some(commandOf));
 
 /** Restores the drafts of the open board, and releases them when it closes. Call it once. */
-export function useStoredDrafts(change: Change) {
-  const group = useGroup();
-
+export function useStoredDrafts(group: BoardGroup, change: Change) {
   // If another user removes a card, its edit is refused, which keeps the text.
   const saveEditsOfRemovedCards = useEffectEvent(() => {
     const isCard = (field: string) => field !== 'title' && !columnIds.some((column) => column === field);

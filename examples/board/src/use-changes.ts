@@ -1,8 +1,8 @@
 /** Sends this user's changes, undoes them, and reports those that fail. */
 import { type Proposed, RaftError } from 'flotilla';
-import { useEffect, useState } from 'react';
+import { useCallback, useEffect, useState } from 'react';
 import { type Board, type Command, findCard } from './board.ts';
-import { type BoardGroup, useGroup } from './group.ts';
+import type { BoardGroup } from './group.ts';
 import { keepRefused } from './refused-cards.tsx';
 import { keepUntilUpgrade } from './waiting-changes.tsx';
 
@@ -14,6 +14,8 @@ type Step = Proposed<Command>;
  * @param onDone called once the caller can forget the change: it is on disk, or is shown as waiting or refused
  */
 export type Change = (command: Command, onDone?: () => void) => boolean;
+
+type SetNotice = (notice: string) => void;
 
 const watched = new WeakSet<Promise<unknown>>();
 
@@ -45,24 +47,33 @@ function hasField({ title, columns }: Board, command: Command) {
   return command.op === 'add';
 }
 
-export function useChanges() {
-  const group = useGroup();
+function report(group: BoardGroup, command: Command, error: RaftError, setNotice: SetNotice) {
+  if (isHarmless(group, command, error) || keepUntilUpgrade(group, command, error)) return;
+  // After a rollback, the outbox can have a change of the withdrawn version, and no reload helps.
+  const reason = error.code === 'VERSION_NOT_IN_FORCE' ? 'This needs another version of the app.' : error.userMessage;
+  if (!keepRefused(group.id, command, reason)) setNotice(reason);
+}
+
+/** Proposes a command, or withdraws it at once and returns the error if the visible board already refuses it. */
+function send(group: BoardGroup, command: Command, setNotice: SetNotice): Step | RaftError {
+  const withdrawal = new AbortController();
+  const step = group.propose(command, { timeoutMs: Infinity, signal: withdrawal.signal });
+  const { error } = group.predict(step);
+  step.catch((reason: RaftError) => error ?? report(group, command, reason, setNotice));
+  if (error) withdrawal.abort();
+  return error ?? step;
+}
+
+export function useChanges(group: BoardGroup) {
   const [done, setDone] = useState<Step[]>([]);
   const [undone, setUndone] = useState<Step[]>([]);
   const [notice, setNotice] = useState('');
-
-  function report(command: Command, error: RaftError) {
-    if (isHarmless(group, command, error) || keepUntilUpgrade(group, command, error)) return;
-    // After a rollback, the outbox can have a change of the withdrawn version, and no reload helps.
-    const reason = error.code === 'VERSION_NOT_IN_FORCE' ? 'This needs another version of the app.' : error.userMessage;
-    if (!keepRefused(group.id, command, reason)) setNotice(reason);
-  }
 
   // The outbox also sends the changes from before a reload, and those of a tab that has closed meanwhile.
   useEffect(() => {
     function watchRestored() {
       for (const { command, settled } of group.restored) {
-        if (!watched.has(settled)) settled.catch((error: RaftError) => report(command, error));
+        if (!watched.has(settled)) settled.catch((error: RaftError) => report(group, command, error, setNotice));
         watched.add(settled);
       }
     }
@@ -70,35 +81,29 @@ export function useChanges() {
     return group.on('pending', watchRestored);
   }, [group]);
 
-  /** Proposes a command, or withdraws it at once and returns the error if the visible board already refuses it. */
-  function send(command: Command): Step | RaftError {
-    const withdrawal = new AbortController();
-    const step = group.propose(command, { timeoutMs: Infinity, signal: withdrawal.signal });
-    const { error } = group.predict(step);
-    step.catch((reason: RaftError) => error ?? report(command, reason));
-    if (error) withdrawal.abort();
-    return error ?? step;
-  }
-
-  function change(command: Command, onDone?: () => void): boolean {
-    const step = send(command);
-    if (step instanceof RaftError) {
-      if (keepUntilUpgrade(group, command, step)) {
-        onDone?.();
-        return true;
+  // Every card gets this function, and would render again if it were replaced.
+  const change: Change = useCallback(
+    (command, onDone) => {
+      const step = send(group, command, setNotice);
+      if (step instanceof RaftError) {
+        if (keepUntilUpgrade(group, command, step)) {
+          onDone?.();
+          return true;
+        }
+        // A text stays in its field if the user can still save it, for example by shortening it, or after a reload.
+        const isFinal = step.code === 'REJECTED' && !hasField(group.optimistic, command);
+        if (!isFinal || !keepRefused(group.id, command, step.userMessage)) setNotice(step.userMessage);
+        if (isFinal) onDone?.();
+        return false;
       }
-      // A text stays in its field if the user can still save it, for example by shortening it, or after a reload.
-      const isFinal = step.code === 'REJECTED' && !hasField(group.optimistic, command);
-      if (!isFinal || !keepRefused(group.id, command, step.userMessage)) setNotice(step.userMessage);
-      if (isFinal) onDone?.();
-      return false;
-    }
-    void whenStored(group, step).then(onDone);
-    setNotice('');
-    setDone((steps) => [...steps, step]);
-    setUndone([]);
-    return true;
-  }
+      void whenStored(group, step).then(onDone);
+      setNotice('');
+      setDone((steps) => [...steps, step]);
+      setUndone([]);
+      return true;
+    },
+    [group],
+  );
 
   /** Reverts the last step that was not refused. It leaves the history even if that fails, or it would block it. */
   function revert(steps: Step[], setSteps: typeof setDone, setOpposite: typeof setDone) {
@@ -106,11 +111,11 @@ export function useChanges() {
     const inverse = index >= 0 && group.predict(steps[index]).result;
     setSteps(steps.slice(0, Math.max(index, 0)));
     if (!inverse) return;
-    const step = send(inverse);
+    const step = send(group, inverse, setNotice);
     setNotice(step instanceof RaftError ? step.userMessage : '');
     if (!(step instanceof RaftError)) setOpposite((others) => [...others, step]);
     // A removed card's text is nowhere else, and its column may be full, or above a lowered limit.
-    else if (inverse.op === 'add') report(inverse, step);
+    else if (inverse.op === 'add') report(group, inverse, step, setNotice);
   }
 
   return {
