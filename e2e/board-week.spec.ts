@@ -6,23 +6,13 @@ import type { Page } from 'playwright/test';
 import type { TabCluster } from '../toolkit/playwright/index.ts';
 import { accessibilityViolations } from './accessibility.ts';
 import { BoardUser, type Cards, type ColumnName } from './board-user.ts';
-import { type CreatedProject, createProject } from './created-project.ts';
-import { DeployedProject } from './deployed-project.ts';
+import { test as base } from './deployed-fixtures.ts';
+import type { DeployedProject } from './deployed-project.ts';
 import { FirefoxBoardUser } from './firefox-board-user.ts';
-import { expect, test as base } from './fixtures.ts';
+import { expect } from './fixtures.ts';
 import { expectWorkerRoutes } from './worker-routes.ts';
 
-const test = base.extend<{ project: CreatedProject; site: DeployedProject; fay: FirefoxBoardUser | null }>({
-  async project({}, use) {
-    const project = await createProject();
-    await use(project);
-    project.remove();
-  },
-  async site({ project }, use) {
-    const site = await DeployedProject.open(project);
-    await use(site);
-    await site.stop();
-  },
+const test = base.extend<{ fay: FirefoxBoardUser | null }>({
   /** Null if Firefox is not installed. */
   async fay({ profile }, use) {
     const fay = await FirefoxBoardUser.launch(profile, 'Fay');

@@ -1,22 +1,10 @@
 /** The owner of a hosted starter backs it up with the project's own `flotilla`, loses the storage, and restores it. */
 import type { Page } from 'playwright/test';
-import { createProject, type CreatedProject } from './created-project.ts';
-import { DeployedProject, operatorToken } from './deployed-project.ts';
-import { test as base, expect } from './fixtures.ts';
+import { test } from './deployed-fixtures.ts';
+import { operatorToken } from './deployed-project.ts';
+import { expect } from './fixtures.ts';
 import { add, button, cards, linkOf, status } from './starter.ts';
 
-const test = base.extend<{ project: CreatedProject; site: DeployedProject }>({
-  async project({}, use) {
-    const project = await createProject();
-    await use(project);
-    project.remove();
-  },
-  async site({ project }, use) {
-    const site = await DeployedProject.open(project);
-    await use(site);
-    await site.stop();
-  },
-});
 test.describe.configure({ timeout: 900_000 });
 test.use({ actionTimeout: 60_000 });
 

@@ -1,20 +1,10 @@
 /** The hosted starter under workerd, after the Worker has lost its storage, and after its owner has deleted a board. */
 import type { Page } from 'playwright/test';
 import { accessibilityViolations } from './accessibility.ts';
-import { createProject } from './created-project.ts';
-import { DeployedProject } from './deployed-project.ts';
-import { test as base, expect } from './fixtures.ts';
+import { test } from './deployed-fixtures.ts';
+import { expect } from './fixtures.ts';
 import { add, button, cards, linkOf, status } from './starter.ts';
 
-const test = base.extend<{ site: DeployedProject }>({
-  async site({}, use) {
-    const project = await createProject();
-    const site = await DeployedProject.open(project);
-    await use(site);
-    await site.stop();
-    project.remove();
-  },
-});
 test.describe.configure({ timeout: 900_000 });
 test.use({ actionTimeout: 60_000 });
 
