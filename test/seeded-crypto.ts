@@ -8,6 +8,7 @@ import { Dice } from '../toolkit/world/dice.ts';
 
 const { subtle } = crypto;
 const realGenerateKey = subtle.generateKey.bind(subtle);
+const realDeriveBits = subtle.deriveBits.bind(subtle);
 const realRandomValues = crypto.getRandomValues.bind(crypto);
 const realRandom = Math.random;
 
@@ -40,6 +41,18 @@ export async function drawKeyPair(
   };
 }
 
+const derived = new Map<string, Promise<ArrayBuffer>>();
+
+/** Does what `deriveBits` does for PBKDF2, but only once for each input: tests open the same rooms again and again. */
+async function deriveOnce(algorithm: Pbkdf2Params, key: CryptoKey, length: number): Promise<ArrayBuffer> {
+  // The key is not extractable. A single iteration identifies it, together with the salt and the hash function.
+  const inputs = await realDeriveBits({ ...algorithm, iterations: 1 }, key, 256);
+  const id = `${text(new Uint8Array(inputs))} ${algorithm.iterations} ${length}`;
+  const bits = derived.get(id) ?? realDeriveBits(algorithm, key, length);
+  derived.set(id, bits);
+  return structuredClone(await bits);
+}
+
 /** Starts a reproducible run. Await `releaseCrypto` first if an earlier run may still have calls pending. */
 export function seedCrypto(seed: number): void {
   seeded = { bytes: new Dice(seed, 1), fractions: new Dice(seed, 2) };
@@ -60,6 +73,10 @@ function replace(owner: object, name: string, value: unknown): void {
 // The replacements stay for the life of the process, so that a test's spies can be added and restored at any time.
 replace(subtle, 'generateKey', (...given: [string | EcKeyGenParams, boolean, KeyUsage[]]) =>
   seeded !== null && isInTurn() ? drawKeyPair(seeded.bytes, ...given) : realGenerateKey(...given),
+);
+// Virtual time stands still during a call, so a run cannot tell how long a derivation takes.
+replace(subtle, 'deriveBits', (...given: [Pbkdf2Params, CryptoKey, number]) =>
+  seeded !== null && isInTurn() && given[0].name === 'PBKDF2' ? deriveOnce(...given) : realDeriveBits(...given),
 );
 replace(crypto, 'getRandomValues', (array: ArrayBufferView<ArrayBuffer>) => {
   if (seeded === null || !isInTurn()) return realRandomValues(array);
