@@ -33,7 +33,10 @@ test('"Learn" leads through the course to "Check your own Raft" @long', async ({
   await expect(page.getByRole('alert')).toContainText('Violation');
 });
 
-test('"Learn" fits the header of a small phone, and resumes at the first unfinished lesson', async ({ page, demo }) => {
+test('"Learn" fits the header of a small phone, and resumes at the first unfinished lesson @long', async ({
+  page,
+  demo,
+}) => {
   await page.setViewportSize({ width: 320, height: 640 });
   await page.goto(`${demo}lab/#lesson=basics&step=5`);
   for (const link of await header(page).getByRole('link').all()) await expect(link).toBeInViewport({ ratio: 1 });

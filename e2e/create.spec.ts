@@ -7,25 +7,32 @@ import { expect, test } from './fixtures.ts';
 
 const read = ({ folder }: CreatedProject, path: string): Buffer => readFileSync(join(folder, path));
 
-async function expectToBuildAndPass(project: CreatedProject, manager: readonly [string, ...string[]]): Promise<void> {
+type Manager = readonly [string, ...string[]];
+
+async function expectToBuild(project: CreatedProject, manager: Manager): Promise<void> {
   await project.run(...manager, 'run', 'build');
   expect(existsSync(join(project.folder, 'dist/index.html'))).toBe(true);
-  const built = read(project, 'dist/index.html').toString();
   expect(existsSync(join(project.folder, 'releases'))).toBe(false);
+}
 
-  // After a release, the tests still run an edited reducer, which a build refuses.
-  project.env.CI = 'false';
-  await project.run('npx', '--no', '--', 'flotilla', 'release');
-  const rules = read(project, 'src/board.ts').toString();
-  writeFileSync(join(project.folder, 'src/board.ts'), rules.replace('Untitled board', 'Unnamed board'));
-  await expect(project.run(...manager, 'run', 'build')).rejects.toThrow('have changed since the release');
-
+async function expectToPass(project: CreatedProject, manager: Manager): Promise<void> {
+  const built = read(project, 'dist/index.html').toString();
   // Both runners must have run something: Vitest first, then Playwright.
   const output = await project.run(...manager, 'test');
   expect(output).toMatch(/^\s*Tests\s+\d+ passed \(\d+\)$/m);
   expect(output).toMatch(/^\s*\d+ passed \([\d.]+m?s?\)$/m);
   expect(output).not.toMatch(/\d+ skipped/);
   expect(read(project, 'dist/index.html').toString()).toBe(built);
+}
+
+/** After a release, the tests still run an edited reducer, which a build refuses. */
+async function expectToPassAfterRelease(project: CreatedProject, manager: Manager): Promise<void> {
+  project.env.CI = 'false';
+  await project.run('npx', '--no', '--', 'flotilla', 'release');
+  const rules = read(project, 'src/board.ts').toString();
+  writeFileSync(join(project.folder, 'src/board.ts'), rules.replace('Untitled board', 'Unnamed board'));
+  await expect(project.run(...manager, 'run', 'build')).rejects.toThrow('have changed since the release');
+  await expectToPass(project, manager);
   writeFileSync(join(project.folder, 'src/board.ts'), rules);
 }
 
@@ -45,7 +52,7 @@ async function expectToUpdate(project: CreatedProject, lockFile: string, install
   expect(await project.run('npx', '--no', '--', 'flotilla', 'release')).toContain('is released as 1001-');
 }
 
-test('the starter installs from its own copy of the package, builds, passes its tests, and updates the copy', async () => {
+test('the starter installs from its own copy of the package, builds, and passes its tests', async () => {
   test.setTimeout(600_000);
   const project = await createProject();
   try {
@@ -53,7 +60,19 @@ test('the starter installs from its own copy of the package, builds, passes its 
       readonly packages: Readonly<Record<string, { readonly resolved?: string }>>;
     };
     expect(lock.packages['node_modules/flotilla']?.resolved).toMatch(/^file:vendor\/flotilla-[^/]+\.tgz$/);
-    await expectToBuildAndPass(project, ['npm']);
+    await expectToBuild(project, ['npm']);
+    await expectToPass(project, ['npm']);
+  } finally {
+    project.remove();
+  }
+});
+
+test('the starter passes its tests after a release, and updates its copy of the package @long', async () => {
+  test.setTimeout(600_000);
+  const project = await createProject();
+  try {
+    await expectToBuild(project, ['npm']);
+    await expectToPassAfterRelease(project, ['npm']);
     await expectToUpdate(project, 'package-lock.json', 'npm install');
   } finally {
     project.remove();
@@ -68,7 +87,8 @@ test('the starter with --hosted does the same with pnpm @long', async () => {
   try {
     expect(read(project, 'worker.js').toString()).toContain('hostingWorker()');
     await project.run(...pnpm, 'install', '--prefer-offline');
-    await expectToBuildAndPass(project, pnpm);
+    await expectToBuild(project, pnpm);
+    await expectToPassAfterRelease(project, pnpm);
     await expectToUpdate(project, 'pnpm-lock.yaml', `${pnpm.join(' ')} add`);
   } finally {
     project.remove();

@@ -12,14 +12,15 @@ const cases = [
     kind: 'a group',
     query: '',
     refusals: { ...healthy, users: 'NOT_SUPPORTED', people: 'NOT_SUPPORTED', invites: 'NOT_SUPPORTED' },
+    tier: '',
   },
-  { kind: 'a group with access control', query: '?access-control', refusals: healthy },
+  { kind: 'a group with access control', query: '?access-control', refusals: healthy, tier: ' @long' },
 ];
 
 const propose = (page: Page): Promise<number> => page.evaluate(() => deployed.group().propose('+1'));
 
-for (const { kind, query, refusals } of cases) {
-  test(`every member of ${kind} works after its chunks are deleted`, async ({ harness, openTab, signaling }) => {
+for (const { kind, query, refusals, tier } of cases) {
+  test(`every member of ${kind} works after its chunks are deleted${tier}`, async ({ harness, openTab, signaling }) => {
     const address = `${harness}deployed.html${query}`;
     // Another origin has its own storage, and so acts as another browser.
     const elsewhere = address.replace('://', '://other.');

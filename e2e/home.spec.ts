@@ -21,7 +21,7 @@ import {
 const expectReady = (page: Page): Promise<void> =>
   expect(page.getByRole('button', { name: 'Add a boat' })).toBeVisible();
 
-test('shows its text, its code and the place of the cluster before the library has loaded', async ({
+test('shows its text, its code and the place of the cluster before the library has loaded @long', async ({
   browserContext,
   demo,
 }) => {

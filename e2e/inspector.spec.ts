@@ -24,7 +24,7 @@ test('the inspector shows the role, the log entries and the reason for a commit,
   await expect(inspector).toContainText(/leader, term \d/);
 });
 
-test('the inspector shows the state and each command as text, and keeps the keyboard focus while they change', async ({
+test('the inspector shows the state and each command as text, and keeps the keyboard focus while they change @long', async ({
   openTab,
   harness,
 }) => {

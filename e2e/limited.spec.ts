@@ -102,7 +102,10 @@ async function openSandbox(page: Page, address: string): Promise<Frame> {
   return frame;
 }
 
-test('a sandboxed frame can open groups and rooms with in-memory storage', async ({ browserContext, harness }) => {
+test('a sandboxed frame can open groups and rooms with in-memory storage @long', async ({
+  browserContext,
+  harness,
+}) => {
   const page = await browserContext.newPage();
   for (const what of ['', '&room=kitchen', `&without=webrtc&signaling=${nowhere}`]) {
     const frame = await openSandbox(page, `${harness}limited.html?storage=memory${what}`);
@@ -111,7 +114,7 @@ test('a sandboxed frame can open groups and rooms with in-memory storage', async
   }
 });
 
-test('NOT_SUPPORTED errors name the cause: blocked storage, an insecure context, or missing WebRTC', async ({
+test('NOT_SUPPORTED errors name the cause: blocked storage, an insecure context, or missing WebRTC @long', async ({
   browserContext,
   harness,
   signaling,

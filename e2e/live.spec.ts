@@ -66,7 +66,9 @@ async function choose(page: Page, item: string): Promise<void> {
   await page.getByRole('menuitem', { name: item }).click();
 }
 
-test('the live view starts with three real members, and shows them as it shows simulated ones', async ({ openTab }) => {
+test('the live view starts with three real members, and shows them as it shows simulated ones @long', async ({
+  openTab,
+}) => {
   const [page] = await openClass(openTab, 0);
   await expect(page.locator('.links .transport')).toHaveText(['WebRTC', 'WebRTC', 'WebRTC']);
   await page.getByLabel('Member that proposes').selectOption('C');
@@ -301,14 +303,16 @@ test('on a phone, the role and command field are above the fold, and an http add
   }
 });
 
-test('under `npm start`, the landing page’s story runs over WebRTC, and tabs join the live view', async ({
-  openTab,
-  demo,
-}) => {
+test('under `npm start`, the landing page’s story runs over WebRTC @long', async ({ openTab }) => {
   await withNpmStart(async (address) => {
     const landing = await openTab(address);
     await performStory(landing, 'WebRTC');
     await landing.close();
+  });
+});
+
+test('under `npm start`, tabs join the live view', async ({ openTab, demo }) => {
+  await withNpmStart(async (address) => {
     const first = await openTab(`${address}live/`);
     await expectMembers(first, 3);
     // At another origin, the page is like another device.

@@ -10,6 +10,9 @@ const phaseOf = (page: Page, room: string): Promise<string> =>
   page.evaluate(async (name) => (await patterns.open(name)).status().stopped?.code ?? 'running', room);
 
 for (const framework of ['react', 'vue', 'svelte']) {
+  // The gate runs every pattern with React, and the first two with each framework.
+  const tier = framework === 'react' ? '' : ' @long';
+
   test.describe(framework, () => {
     let page: Page;
     const expectRows = (...texts: string[]): Promise<void> => expect(page.getByRole('listitem')).toHaveText(texts);
@@ -38,7 +41,7 @@ for (const framework of ['react', 'vue', 'svelte']) {
       await expect.poll(() => page.evaluate((from) => patterns.effects.slice(from), before)).toEqual(['ham']);
     });
 
-    test('a detail view and presence follow local state, and the view closes with its item', async () => {
+    test(`a detail view and presence follow local state, and the view closes with its item${tier}`, async () => {
       for (const [id, text] of Object.entries({ a: 'milk', b: 'eggs' })) {
         await page.getByRole('textbox').fill(id);
         await expect(page.getByRole('heading')).toHaveText(text);
@@ -54,7 +57,7 @@ for (const framework of ['react', 'vue', 'svelte']) {
       await expect(page.getByRole('heading')).toHaveText('ham');
     });
 
-    test('a mounted list follows its provider to a group with other items', async () => {
+    test(`a mounted list follows its provider to a group with other items${tier}`, async () => {
       await page.evaluate(() => patterns.edit('second', ['b', 'rice'], ['c', 'tea']));
       await page.evaluate(() => patterns.show('first', 'second'));
       await expectRows('rice', 'tea');
@@ -62,7 +65,7 @@ for (const framework of ['react', 'vue', 'svelte']) {
       await expectRows('rice');
     });
 
-    test('a new key and an unmount close the group', async () => {
+    test(`a new key and an unmount close the group${tier}`, async () => {
       await page.evaluate(() => patterns.edit('second', ['c', 'tea']));
       await page.evaluate(() => patterns.show('second'));
       await expectRows('tea');
@@ -72,12 +75,12 @@ for (const framework of ['react', 'vue', 'svelte']) {
       await expect.poll(() => phaseOf(page, 'second')).toBe('CLOSED');
     });
 
-    test('a stopped group hides its list', async () => {
+    test(`a stopped group hides its list${tier}`, async () => {
       await page.evaluate(async () => (await patterns.open('first')).close());
       await expect(page.getByRole('main')).toHaveText('CLOSED');
     });
 
-    test('the error of a selector in a row that stays reaches the error boundary', async () => {
+    test(`the error of a selector in a row that stays reaches the error boundary${tier}`, async () => {
       await edit(page, ['a', 'broken']);
       await expect(page.getByRole('alert')).toHaveText('cannot show a');
     });

@@ -109,7 +109,10 @@ test('a page that may not create waits for the server and for the host, and relo
   }
 });
 
-test('without a signaling server, tabs share a room only if they use the same password', async ({ cluster, lists }) => {
+test('without a signaling server, tabs share a room only if they use the same password @long', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 0, isolation: 'none', ...lists({ member: 'tab' }) });
   const passwords = ['one', 'other', 'one', 'other'];
   const tabs = await Promise.all(passwords.map((password) => group.join(inRoom({ password }))));
