@@ -80,7 +80,7 @@ const config: ViteUserConfig = defineConfig({
     silent: 'passed-only',
     tags: [
       { name: 'mutant', description: 'Tests a checker with an injected bug, at a pinned seed.' },
-      { name: 'full', description: 'A slow test that the gate leaves to the full tier.' },
+      { name: 'full', description: 'A slow test that `npm test` and the gate leave to the full tier.' },
     ],
     setupFiles: ['test/setup.ts'],
     globalSetup: ['test/compiled-command.ts'],

@@ -9,5 +9,5 @@ export const cases = (all: number): number => (runsAll ? all : Math.ceil(all / 4
 /** Returns the rows of a slow table that a test should run: every fourth from the first, or all with `CASES=all`. */
 export const someOf = <Row>(rows: readonly Row[]): Row[] => rows.filter((_, i) => runsAll || i % 4 === 0);
 
-/** The options of a slow test that the gate leaves to the full tier. */
+/** The options of a slow test that `npm test` and the gate leave to the full tier. */
 export const fullTier: TestOptions = { tags: ['full'] };

@@ -29,6 +29,9 @@ test.each([
 test('the full tier runs the tags and the cases that the gate omits', () => {
   const filters = [...fullTier.matchAll(/--tagsFilter ('.*?'|\S+)/g)].map(([, filter]) => filter);
   expect(filters).toEqual(["'!mutant'"]);
+  // `npm test` omits the tag `full`, so other steps must run its projects.
+  for (const project of ['unit', 'page'])
+    expect(fullTier).toMatch(new RegExp(`npm run unit -- --project ${project} (?!.*test/)`));
   expect(script).toMatch(/^run_full\(\) \{\n +export CASES=all\b/m);
 
   // `npm run mutants` finds a test file by its seeds.
