@@ -118,7 +118,7 @@ describe('N8 on a server', () => {
     await crowd.propose(size - 1);
   });
 
-  test('a room that pages open by name has the same limit', { timeout }, async () => {
+  test('a room that pages open by name has the same limit', { ...fullTier, timeout }, async () => {
     await crowd.begin({ server: {}, room: 'lobby', hasPresence: true });
     await crowd.grow(size);
     await crowd.sleep(12_000);

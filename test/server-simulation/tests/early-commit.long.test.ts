@@ -44,7 +44,7 @@ describe('among browsers', () => {
     [4, 'leader voter voter learner'],
   ] as const;
 
-  test.each(groups)(
+  test.each(someOf(groups))(
     "R28 of %i, a voter has its result in 80 ms, and the leader's command in 40",
     async (size, kinds) => {
       const times = await play('timeCommands', { options: allAsk(size) });
@@ -112,19 +112,21 @@ describe.each(someOf([true, false]))('with a server, and access control: %s', (h
     expectWithin(await besideFrozenVoter({ proposer: {}, bystander: 'editor' }), 160);
   });
 
-  test.each<FrozenVoter>([
-    { proposer: {} },
-    { proposer: { earlyCommit: true, guest: true } },
-    { proposer: { earlyCommit: true, isInMemory: true } },
-    { proposer: {}, bystander: 'guest' },
-    { proposer: {}, bystander: 'page in memory' },
-    { proposer: {}, bystander: 'reader' },
-  ])('W9 there is no second copy with %j', async (setup) => {
+  test.each<FrozenVoter>(
+    someOf([
+      { proposer: {} },
+      { proposer: { earlyCommit: true, guest: true } },
+      { proposer: { earlyCommit: true, isInMemory: true } },
+      { proposer: {}, bystander: 'guest' },
+      { proposer: {}, bystander: 'page in memory' },
+      { proposer: {}, bystander: 'reader' },
+    ]),
+  )('W9 there is no second copy with %j', async (setup) => {
     expect(await besideFrozenVoter(setup)).toBeGreaterThan(withoutSecondCopyMs);
   });
 
   describe.each(['voter', 'learner'] as const)("while a %s's acknowledgement is late", (proposer) => {
-    test.each(['first open', 'open', 'read', 'barrier', 'propose'] as const)(
+    test.each(someOf(['first open', 'open', 'read', 'barrier', 'propose'] as const))(
       "Q10 a backend's %s finds its command",
       async (call) => {
         expect(await play('callBackend', { proposer, call, hasAccessControl })).toBe(1);

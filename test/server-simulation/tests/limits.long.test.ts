@@ -1,5 +1,6 @@
 /** A simulated server at the limits that ordinary use reaches: sessions in a group's size, and memory. */
 import { expect, test } from 'vitest';
+import { fullTier, someOf } from '../../cases.ts';
 import { limitsRunner } from './limits-runner.ts';
 import type { LimitsRun } from './limits-worker.ts';
 
@@ -11,11 +12,11 @@ test('K13 a small board stays hosted although its sessions exceed the limit', as
   expect(await errorOf({ script: 'visited', settings: { ...settings, compaction }, visits: 200 })).toBeNull();
 });
 
-test('K13 sessions count beyond five times the limit', async () => {
+test('K13 sessions count beyond five times the limit', fullTier, async () => {
   expect(await errorOf({ script: 'disguised', settings })).toBeNull();
 });
 
-test.each<Partial<LimitsRun>>([{ compression: true }, { hasAccessControl: true }])(
+test.each<Partial<LimitsRun>>(someOf([{ compression: true }, { hasAccessControl: true }]))(
   'K13 a dropped board is hosted again when only its sessions exceed the limit: %j',
 
   async (run) => {
@@ -33,6 +34,6 @@ test('K17 unloads groups without pages first, and lets the others wait without a
   expect(await errorOf({ script: 'crowded', settings: scarce })).toBeNull();
 });
 
-test('K17 compacts groups that grow, and unloads the largest if that is not enough', async () => {
+test('K17 compacts groups that grow, and unloads the largest if that is not enough', fullTier, async () => {
   expect(await errorOf({ script: 'growing', settings: scarce })).toBeNull();
 });

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { afterAll, expect, test } from 'vitest';
 import { bundleServerWorker } from '../../../scripts/simulate-server/bundle.ts';
-import { someOf } from '../../cases.ts';
+import { fullTier, someOf } from '../../cases.ts';
 import type { StorageRun } from './server-storage-worker.ts';
 
 const bundle = await bundleServerWorker(null, new URL('./server-storage-worker.ts', import.meta.url));
@@ -27,12 +27,14 @@ async function play(run: StorageRun): Promise<void> {
   await resultOf(run);
 }
 
-test.each([
-  ['backend', false, 7],
-  ['backend', true, 7],
-  ['page', false, 9],
-  ['page', true, 11],
-] as const)(
+test.each(
+  someOf([
+    ['backend', false, 7],
+    ['backend', true, 7],
+    ['page', false, 9],
+    ['page', true, 11],
+  ] as const),
+)(
   'D17 a %s creates one group despite a crash after any write (may: %s)',
   slow,
   async (creator, hasAccessControl, mostWrites) => {
@@ -44,7 +46,7 @@ test.each([
   },
 );
 
-test.each([{}, { processes: 2 }])('K13 hosts a changing state of 70 percent of the limit: %o', slow, (plan) =>
+test.each(someOf([{}, { processes: 2 }]))('K13 hosts a changing state of 70 percent of the limit: %o', slow, (plan) =>
   play({ script: 'churn', plan: { ...small, ...plan } }),
 );
 
@@ -67,6 +69,6 @@ test.each(someOf([{}, { processes: 2 }, { hibernateAfterMs: 200 }]))(
   (plan) => play({ script: 'workers', plan: { ...plan, compaction: { entries: 10, trailingEntries: 2 } } }),
 );
 
-test('K13 K14 short requests alone compact a group near the limit', slow, () =>
+test('K13 K14 short requests alone compact a group near the limit', { ...slow, ...fullTier }, () =>
   play({ script: 'workersAtLimit', plan: small, hasAccessControl: true }),
 );

@@ -1,19 +1,24 @@
 /** The daily shares and the hibernation of the real Workers' objects, in virtual time. The full tier has whole days. */
 import { expect, test } from 'vitest';
+import { fullTier } from '../../cases.ts';
 import { startStories } from './stories-runner.ts';
 
 const run = await startStories();
 
-test('U5 a low share slows cursors from the first message, after a restart and a hibernation, until midnight', async () => {
-  const { connected, restarted, hibernatesMs, woken, nextDay } = await run('lateEvening');
-  expect(hibernatesMs).toBeLessThan(Infinity);
-  for (const { messages, delayMs } of [connected, restarted, woken]) {
-    // Two tabs send 32 messages a minute without a mouse.
-    expect(messages).toBeLessThan(100);
-    expect(delayMs).toBeLessThan(17_000);
-  }
-  expect(nextDay.messages).toBeGreaterThan(1200);
-});
+test(
+  'U5 a low share slows cursors from the first message, after a restart and a hibernation, until midnight',
+  fullTier,
+  async () => {
+    const { connected, restarted, hibernatesMs, woken, nextDay } = await run('lateEvening');
+    expect(hibernatesMs).toBeLessThan(Infinity);
+    for (const { messages, delayMs } of [connected, restarted, woken]) {
+      // Two tabs send 32 messages a minute without a mouse.
+      expect(messages).toBeLessThan(100);
+      expect(delayMs).toBeLessThan(17_000);
+    }
+    expect(nextDay.messages).toBeGreaterThan(1200);
+  },
+);
 
 test('U5 U6 cursors and redials from other addresses cost a low share little', async () => {
   const { messages, delayMs } = await run('watchingOffice');

@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import { drawPlan } from '../../../toolkit/simulation/plan.ts';
 import { runPlan } from '../../../toolkit/simulation/run.ts';
 import { simulate } from '../../../toolkit/simulation/simulate.ts';
+import { fullTier } from '../../cases.ts';
 import { bytes, LedgerFile, ledgerOn } from '../../features/persistent-machine/ledger.ts';
 
-const [from = 9, count = 17] = process.env.PERSISTENT_SEEDS?.split('+').map(Number) ?? [];
-
-test('all invariants hold, wherever the database is relative to the log', { timeout: 1_800_000 }, () => {
+/** Checks the runs of some seeds, and returns where the databases were relative to the log. */
+function expectNoViolation(from: number, count: number): ReadonlySet<string> {
   const relations = new Set<string>();
   const narrator = (_at: number, text: string): void => {
     const [, relation] = /^the database of \S+ is (.*)/.exec(text) ?? [];
@@ -19,7 +19,16 @@ test('all invariants hold, wherever the database is relative to the log', { time
     const { violation } = runPlan({ ...plan, persistsState: true, keepsCommands: seed % 2 === 0 }, { narrator });
     expect.soft(violation, `seed ${seed}`).toBeNull();
   }
-  expect([...relations].toSorted()).toEqual([
+  return relations;
+}
+
+test('all invariants hold with and without access control and an outbox', () => {
+  expect(expectNoViolation(9, 4).size).toBeGreaterThan(0);
+});
+
+test('all invariants hold, wherever the database is relative to the log', { ...fullTier, timeout: 1_800_000 }, () => {
+  const [from = 9, count = 17] = process.env.PERSISTENT_SEEDS?.split('+').map(Number) ?? [];
+  expect([...expectNoViolation(from, count)].toSorted()).toEqual([
     'ahead of the commit index',
     'at the commit index',
     'behind the commit index',

@@ -14,7 +14,7 @@ import {
 import { SimulatedCluster } from '../../../toolkit/simulation/simulated-cluster.ts';
 import { lastOf, type MemberPicture, termIn } from '../../../toolkit/trace/picture.ts';
 import { Recording } from '../../../toolkit/trace/recording.ts';
-import { cases } from '../../cases.ts';
+import { cases, fullTier } from '../../cases.ts';
 
 const id = (name: string): NodeId => name as NodeId;
 
@@ -237,18 +237,22 @@ test('a run can be replayed up to an earlier time, and continued from there with
   expect(before).toMatchObject({ condition: 'running', role: 'leader' });
 });
 
-test('disabling a safety rule violates an invariant, and the run continues until a committed entry is lost', () => {
-  const lab = new Lab({ members: 3, broken: 'mayVoteInTerm = true', latencyMs: [10, 300] });
-  const members = ['n1', 'n2', 'n3'].map(id);
-  for (let i = 0; i < 200 && lab.cluster.harm === null; i++) {
-    for (const member of members) lab.act({ kind: 'time-out', member });
-    lab.pass(700);
-    for (const member of members) lab.act({ kind: 'write', member, key: 'x', value: `${i}` });
-  }
-  expect(lab.cluster.violation?.invariant).toMatch(/^S/);
-  expect(lab.cluster.harm?.message).toMatch(/^“x = \d+” was committed as entry \d+, and is lost/);
-  expect(lab.cluster.act({ kind: 'add' })).toBeNull();
-});
+test(
+  'disabling a safety rule violates an invariant, and the run continues until a committed entry is lost',
+  fullTier,
+  () => {
+    const lab = new Lab({ members: 3, broken: 'mayVoteInTerm = true', latencyMs: [10, 300] });
+    const members = ['n1', 'n2', 'n3'].map(id);
+    for (let i = 0; i < 200 && lab.cluster.harm === null; i++) {
+      for (const member of members) lab.act({ kind: 'time-out', member });
+      lab.pass(700);
+      for (const member of members) lab.act({ kind: 'write', member, key: 'x', value: `${i}` });
+    }
+    expect(lab.cluster.violation?.invariant).toMatch(/^S/);
+    expect(lab.cluster.harm?.message).toMatch(/^“x = \d+” was committed as entry \d+, and is lost/);
+    expect(lab.cluster.act({ kind: 'add' })).toBeNull();
+  },
+);
 
 test('invalid actions and setups are rejected with a descriptive error', () => {
   expect(() => readAction({ kind: 'explode' })).toThrow(RaftError);

@@ -268,7 +268,7 @@ describe('runChaos with a machine', () => {
     await expect(runChaos(group, { ...chaos, machine: bytes as never })).rejects.toThrow('result of defineMachine');
   });
 
-  test('fails with the seed if no command is applied, or `command` throws', async () => {
+  test('fails with the seed if no command is applied, or `command` throws', fullTier, async () => {
     const group = await openCluster({ machine: bank });
     const overdraw = () => ({ account: 'one', amount: -1 });
     await expect(runChaos(group, { ...chaos, command: overdraw })).rejects.toThrow(/seed 7.*proves nothing.*lacks 1/s);

@@ -21,8 +21,10 @@ async function open(
   return { cluster, pace };
 }
 
-// There are five activities, so every fourth scenario still has each fault and each activity.
-test.each(someOf(scenarios).map((scenario) => [`${scenario.fault} while ${scenario.activity}`, scenario] as const))(
+// There are five activities, so every sixteenth scenario still has each of them.
+const sample = someOf(someOf(scenarios));
+
+test.each(sample.map((scenario) => [`${scenario.fault} while ${scenario.activity}`, scenario] as const))(
   '%s: the group recovers, and its history is linearizable',
   async (_, scenario) => {
     const { cluster, pace } = await open(1, 3);

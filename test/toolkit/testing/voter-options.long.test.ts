@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { openCluster, type VirtualCluster } from '../../../toolkit/testing/index.ts';
+import { someOf } from '../../cases.ts';
 
 const machine = defineMachine({
   name: 'counter',
@@ -56,11 +57,13 @@ test('all tabs of a browser are on the same phone', async () => {
   expect(voters).not.toContain('c');
 });
 
-test.each([
-  { options: {}, first: ['a', 'b', 'c'], second: ['a', 'b', 'c'] },
-  { options: { phones: [] }, first: ['a', 'c', 'd'], second: ['a', 'b', 'd'] },
-  { options: { phones: ['b', 'c', 'd'] }, first: ['a', 'c', 'd'], second: ['a', 'b', 'd'] },
-])('with $options, the voters are $first while b is hidden', async ({ options, first, second }) => {
+test.each(
+  someOf([
+    { options: {}, first: ['a', 'b', 'c'], second: ['a', 'b', 'c'] },
+    { options: { phones: [] }, first: ['a', 'c', 'd'], second: ['a', 'b', 'd'] },
+    { options: { phones: ['b', 'c', 'd'] }, first: ['a', 'c', 'd'], second: ['a', 'b', 'd'] },
+  ]),
+)('with $options, the voters are $first while b is hidden', async ({ options, first, second }) => {
   const cluster = await openCluster({ machine, ...options });
   await cluster.join();
   const [, b, c] = cluster.members;
