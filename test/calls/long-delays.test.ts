@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { openCluster } from '../../toolkit/testing/index.ts';
+import { fullTier } from '../cases.ts';
 
 /** With `due`, a tab's first command waits for a read (C13). */
 const machine = defineMachine<number, number, null>({
@@ -47,16 +48,20 @@ test.each([
   expect(caller.group.status().noLeader).toBeNull();
 });
 
-test('a server admits a newcomer although its other voter responds late', { timeout: 30_000 }, async () => {
-  const cluster = await openCluster({ machine, members: 1, server: true });
-  onTestFinished(() => cluster.close());
-  const voter = cluster.members[0] ?? expect.fail();
-  await voter.propose(1);
-  await cluster.advance(10_000);
-  for (const delayMs of [200, 350, 550, 1100]) {
-    await cluster.slow(cluster.server, voter, delayMs);
+test(
+  'a server admits a newcomer although its other voter responds late',
+  { ...fullTier, timeout: 30_000 },
+  async () => {
+    const cluster = await openCluster({ machine, members: 1, server: true });
+    onTestFinished(() => cluster.close());
+    const voter = cluster.members[0] ?? expect.fail();
+    await voter.propose(1);
     await cluster.advance(10_000);
-  }
-  const newcomer = await cluster.join();
-  expect(await newcomer.read(patiently)).toBe(1);
-});
+    for (const delayMs of [200, 350, 550, 1100]) {
+      await cluster.slow(cluster.server, voter, delayMs);
+      await cluster.advance(10_000);
+    }
+    const newcomer = await cluster.join();
+    expect(await newcomer.read(patiently)).toBe(1);
+  },
+);

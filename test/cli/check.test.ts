@@ -6,6 +6,7 @@ import { join, resolve } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import type { CheckReport } from '../../toolkit/trace/formats/check-trace.ts';
 import { maxTraceMegabytes } from '../../toolkit/trace/formats/trace-files.ts';
+import { fullTier } from '../cases.ts';
 import { compileCommand } from '../compiled-command.ts';
 import { election, linesOf } from '../toolkit/trace/read-traces.ts';
 
@@ -125,7 +126,7 @@ test('checks 30,000 events in a heap of 32 MB', () => {
   expect(checkInSmallHeap(linesOf(...events))).toMatchObject({ status: 0, events: 30_000 });
 });
 
-test('compares 200,000 distinct commands in a heap of 32 MB', () => {
+test('compares 200,000 distinct commands in a heap of 32 MB', fullTier, () => {
   const events = Array.from({ length: 2000 }, (_, i) => {
     const log = Array.from({ length: 100 }, (__, j) => ({ term: 1, command: `set x ${100 * i + j}` }));
     return { process: 'a', event: 'appends', clock: { a: i + 1 }, term: 1, first: 100 * i + 1, log };
@@ -134,7 +135,7 @@ test('compares 200,000 distinct commands in a heap of 32 MB', () => {
   expect(checkInSmallHeap(linesOf(...events, late))).toMatchObject({ violations: [{ rule: 'log-matching' }] });
 });
 
-test('exits with 2 and prints a report if memory runs out', () => {
+test('exits with 2 and prints a report if memory runs out', fullTier, () => {
   const event = `{"process":"a","event":"x","clock":{},"data":[${'{},'.repeat(1_500_000)}{}]}`;
   expect(checkInSmallHeap(event)).toMatchObject({
     status: 2,

@@ -17,6 +17,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { createProject, type ProjectInit } from '../../toolkit/bin/create/create-project.ts';
 import { changeDirectory } from '../../toolkit/bin/create/next-commands.ts';
 import { writeProject } from '../../toolkit/bin/create/project-folder.ts';
+import { fullTier } from '../cases.ts';
 import { compileCommand } from '../compiled-command.ts';
 import { isWindows } from '../platform.ts';
 
@@ -106,7 +107,7 @@ test('leaves nothing behind if it is interrupted', async () => {
   expect([...list('work'), ...list('temporary')]).toEqual([]);
 });
 
-test('refuses a folder that has been filled while the library was packed', async () => {
+test('refuses a folder that has been filled while the library was packed', fullTier, async () => {
   const creating = create('work');
   write('work/notes.txt');
   await expect(creating).rejects.toThrow('is not empty');
@@ -121,14 +122,14 @@ async function adviceFor(folder: string): Promise<string> {
   return advice.join('\n');
 }
 
-test('creates a project in a new repository, beside the files of a file manager and an editor', async () => {
+test('creates a project in a new repository, beside the files of a file manager and an editor', fullTier, async () => {
   git('init', '--quiet');
   for (const path of ['.DS_Store', 'Thumbs.db', '.vscode/settings.json']) write(`work/${path}`);
   expect(await adviceFor('work')).toBe('README.md has the details.');
   expect(list('work')).toEqual([...projectFiles, '.DS_Store', '.git', '.vscode', 'Thumbs.db'].sort());
 });
 
-test.each(['README.md', 'readme.md'])("keeps a hosting site's %s, LICENSE and .gitignore", async (readme) => {
+test.each(['README.md', 'readme.md'])("keeps a hosting site's %s, LICENSE and .gitignore", fullTier, async (readme) => {
   git('init', '--quiet');
   const own = { [readme]: '# Plans', LICENSE: 'MIT', '.gitignore': '\uFEFFnode_modules/\r\n*.tgz' };
   for (const [name, content] of Object.entries(own)) write(`work/${name}`, content);
@@ -179,7 +180,7 @@ test.each(['unknown', '../signaling-server', 'quiz/', 'loggers', 'serve', 'READM
   },
 );
 
-test('creates the starter in the current folder, and prints the next commands', () => {
+test('creates the starter in the current folder, and prints the next commands', fullTier, () => {
   const { status, stdout } = run('.');
   expect(status).toBe(0);
   expect(stdout).toContain('run:\n\n  npm install\n  npm run dev\n  npm test\n  npm run deploy\n');

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { decodeInvite, encodeInvite } from '../../src/identity/invite.ts';
 import { openRoom } from '../../src/node/index.ts';
+import { fullTier } from '../cases.ts';
 import { list, type List } from '../host/tabs.ts';
 import { freshDirectory, runToEnd, ServerProcess, until, visitor } from './server-process.ts';
 
@@ -52,7 +53,7 @@ test('a hosted group is available after the server is killed and its last visito
   expect(await joined.propose('tuesday')).toBe(2);
 });
 
-test('a hosted group can commit after a server restart right after the last visitor left', async () => {
+test('a hosted group can commit after a server restart right after the last visitor left', fullTier, async () => {
   const data = freshDirectory();
   const server = await ServerProcess.start(data);
   const { port } = new URL(server.address);
@@ -81,6 +82,7 @@ test('the server refuses a data directory that is in use, or whose path is too l
 
 test.skipIf(!existsSync('/dev/full'))(
   'on a full disk the server logs that it is waiting, and starts once it can write',
+  fullTier,
   async () => {
     const data = freshDirectory();
     // LevelDB deletes the manifest that it failed to write, so the next attempt succeeds.
@@ -172,7 +174,7 @@ test('the server closes a group without visitors, and reopens it for the next vi
   await server.untilOpen(1);
 });
 
-test('a visitor who knows only the name of a room finds its group on the server', async () => {
+test('a visitor who knows only the name of a room finds its group on the server', fullTier, async () => {
   const server = await ServerProcess.start(freshDirectory(), '--close-after', '0.5');
   const room = { machine: list, name: 'the kitchen', signaling: server.signaling };
   const created = await openRoom(room);

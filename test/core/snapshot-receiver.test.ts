@@ -4,6 +4,7 @@ import { bootstrapConfiguration } from '../../src/core/configuration.ts';
 import type { RaftOptions } from '../../src/core/options.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import type { Entry, InstallSnapshot, Message, Snapshot, Term } from '../../src/core/types.ts';
+import { cases } from '../cases.ts';
 import { bytes, Cluster, type ClusterInit, encodeMachine, entries, ledBy, node, ofKind, sent } from './cluster.ts';
 import { same } from './safety.ts';
 
@@ -796,7 +797,7 @@ describe('compaction', () => {
 });
 
 describe('on random schedules', () => {
-  const seeds = Array.from({ length: 60 }, (_, i) => i + 1);
+  const seeds = Array.from({ length: cases(60) }, (_, i) => i + 1);
   let installed = 0;
   let compactions = 0;
 

@@ -3,6 +3,7 @@ import { assert, expect, onTestFinished, test, vi } from 'vitest';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import type { ServerLogEvent } from '../../src/server/namespaces/problem-log.ts';
 import { openCluster, type VirtualServerOptions } from '../../toolkit/testing/index.ts';
+import { fullTier } from '../cases.ts';
 import { timers, withoutDue } from '../machine/timers.ts';
 
 const hourMs = 3_600_000;
@@ -61,7 +62,7 @@ test('C13 an upgrade ends an endless backlog', async () => {
   expect(await page.propose('count')).toBeLessThan(10_000);
 });
 
-test('the server logs a long backlog and its end, but not a short one', async () => {
+test('the server logs a long backlog and its end, but not a short one', fullTier, async () => {
   const { log, problems } = newLogs();
   const cluster = await openCluster({ machine: hourly, members: 1, server: { log } });
   onTestFinished(() => cluster.close());

@@ -51,7 +51,7 @@ describe.each(
     expect(await lag()).toBeLessThan(200);
   });
 
-  test.each([0, 1, 2])('a leader continues the time of browser %d, which stayed longest', async (stays) => {
+  test.each(someOf([0, 1, 2]))('a leader continues the time of browser %d, which stayed longest', async (stays) => {
     const { cluster, lag } = await start(machine, 3);
     await cluster.advance(30_000);
     const others = cluster.members.filter((_page, i) => i !== stays);
@@ -76,7 +76,7 @@ describe.each(
     expect(await lag()).toBeLessThan(700);
   });
 
-  test.each([0, 1, 2])('a reload of browser %d alone loses no time', async (reloads) => {
+  test.each(someOf([0, 1, 2]))('a reload of browser %d alone loses no time', async (reloads) => {
     const { cluster, lag } = await start(machine, 3);
     await cluster.advance(45_000);
     await cluster.members[reloads]?.reload();
@@ -93,7 +93,7 @@ describe.each(
     expect(await lag(cluster.members[1])).toBeLessThan(200);
   });
 
-  test.each([44_900, 200_000])('a crash after %d ms loses a few seconds', async (ms) => {
+  test.each(someOf([44_900, 200_000]))('a crash after %d ms loses a few seconds', async (ms) => {
     const { cluster, first, lag } = await start(machine, 1);
     await cluster.advance(ms);
     await first.crash();

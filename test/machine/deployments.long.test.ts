@@ -2,7 +2,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type ApplyContext, defineMachine, type MachineDefinition } from '../../src/index.ts';
 import { openCluster } from '../../toolkit/testing/index.ts';
-import { cases } from '../cases.ts';
+import { cases, someOf } from '../cases.ts';
 
 type List = MachineDefinition<string[], string, null>;
 
@@ -64,7 +64,7 @@ describe.each(all.slice(0, cases(all.length)))('P42 %s', (_, deployments) => {
     },
   );
 
-  test.each([1, 2, Infinity])('keeps the state in a backend and its feed: `may` from %d', async (mayFrom) => {
+  test.each(someOf([1, 2, Infinity]))('keeps the state in a backend and its feed: `may` from %d', async (mayFrom) => {
     const cluster = await openCluster({ machine: machineWith([1], mayFrom), members: 1, server: { keepVote: true } });
     onTestFinished(() => cluster.close());
     const [page = expect.fail()] = cluster.members;

@@ -6,6 +6,7 @@ import { defineMachine } from '../../src/machine/reducer.ts';
 import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import { defaultVoterPolicy } from '../../src/member/member-options.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
+import { someOf } from '../cases.ts';
 import { World } from './world.ts';
 
 type Code = MachineDefinition<number, number, number>;
@@ -156,7 +157,7 @@ describe('E22 the cost of a group that a server leads', () => {
 describe('E22 failures during slow heartbeats', () => {
   const hasNoLeader = (group: Group, name: string) => () => group.member(name).status().leader === null;
 
-  test.each(phases)('pages detect a silent server within ten seconds (phase %i)', (phase) => {
+  test.each(someOf(phases))('pages detect a silent server within ten seconds (phase %i)', (phase) => {
     const group = hosted();
     group.clock.pass(phase);
     group.isolate(server);
@@ -175,7 +176,7 @@ describe('E22 failures during slow heartbeats', () => {
     }
   });
 
-  test.each(phases)('W1 a frozen voter delays a command by little more than a second (phase %i)', (phase) => {
+  test.each(someOf(phases))('W1 a frozen voter delays a command by little more than a second (phase %i)', (phase) => {
     const group = hosted();
     group.clock.pass(phase);
     group.loses = ({ from, to }) => from === 'a' || to === 'a';

@@ -7,6 +7,7 @@ import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import { defaultVoterPolicy, type MemberOptions } from '../../src/member/member-options.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
 import { messageBytes } from '../../toolkit/simulation/cluster/delivery.ts';
+import { fullTier } from '../cases.ts';
 import { type Proposal, World } from './world.ts';
 
 const sums = defineMachine<number, Uint8Array, number>({
@@ -336,27 +337,31 @@ test('W7 a server does not make other members wait for a voter with a slow link'
   expect(commit(world, world.propose('fast', command(1)))).toBeGreaterThan(300);
 });
 
-test('R27 a fast writer waits while a server with a full log copies a snapshot, and small commands still commit', () => {
-  const large = defineMachine<Uint8Array, Uint8Array, number>({
-    name: 'large',
-    initial: command(2_000_000),
-    apply: (state, bytes) => ({ state, result: bytes.byteLength }),
-  });
-  const maxLogBytes = 200_000;
-  const world = withServer(large, { maxLogBytes, snapshots: { entries: 1e9, bytes: 100_000 } });
-  world.propose('page', command(0));
-  world.limit('page', 'server', 100_000);
-  world.join('fast');
-  world.clock.pass(1000);
-  world.member('server').proposeMembership([{ kind: 'add-learner', id: 'fast' as NodeId }]);
-  world.clock.pass(1000);
-  world.limit('fast', 'server', 100_000);
-  const proposals = Array.from({ length: 40 }, () => world.propose('fast', command(50_000)));
-  const isRefused = ({ kind }: MemberMessage): boolean => kind === 'ProposeRefused';
-  world.clock.until(() => world.sent.some(isRefused), 'a refusal');
-  const small = world.propose('page', command(1));
-  world.clock.until(() => small.outcome !== null, 'the small command');
-  expect(world.process('server').disk.state?.snapshot ?? null).toBeNull();
-  world.clock.until(() => proposals.every(({ outcome }) => outcome?.kind === 'applied'), 'all commands', 300_000);
-  expect(world.member('server').stopped).toBeNull();
-});
+test(
+  'R27 a fast writer waits while a server with a full log copies a snapshot, and small commands still commit',
+  fullTier,
+  () => {
+    const large = defineMachine<Uint8Array, Uint8Array, number>({
+      name: 'large',
+      initial: command(2_000_000),
+      apply: (state, bytes) => ({ state, result: bytes.byteLength }),
+    });
+    const maxLogBytes = 200_000;
+    const world = withServer(large, { maxLogBytes, snapshots: { entries: 1e9, bytes: 100_000 } });
+    world.propose('page', command(0));
+    world.limit('page', 'server', 100_000);
+    world.join('fast');
+    world.clock.pass(1000);
+    world.member('server').proposeMembership([{ kind: 'add-learner', id: 'fast' as NodeId }]);
+    world.clock.pass(1000);
+    world.limit('fast', 'server', 100_000);
+    const proposals = Array.from({ length: 40 }, () => world.propose('fast', command(50_000)));
+    const isRefused = ({ kind }: MemberMessage): boolean => kind === 'ProposeRefused';
+    world.clock.until(() => world.sent.some(isRefused), 'a refusal');
+    const small = world.propose('page', command(1));
+    world.clock.until(() => small.outcome !== null, 'the small command');
+    expect(world.process('server').disk.state?.snapshot ?? null).toBeNull();
+    world.clock.until(() => proposals.every(({ outcome }) => outcome?.kind === 'applied'), 'all commands', 300_000);
+    expect(world.member('server').stopped).toBeNull();
+  },
+);

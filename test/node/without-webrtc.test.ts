@@ -7,6 +7,7 @@ import { createGroup, joinGroup, LevelDatabase, openNodeHost, openRoom } from '.
 import { startServer } from '../../src/cli/standalone-server.ts';
 import { DirectoryStore } from '../../src/server/stores/directory-store.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
+import { fullTier } from '../cases.ts';
 import { defaultSettings, temporaryFolder } from '../server/hosting/fixture.ts';
 
 vi.mock('node-datachannel', () => Promise.reject(new Error('not installed')));
@@ -76,7 +77,7 @@ test('members of a room connect only to the server, and report no problem', asyn
   expect(first.status().cause).toBeUndefined();
 });
 
-test('a visitor reports an unreachable member of a room that the server does not host', async () => {
+test('a visitor reports an unreachable member of a room that the server does not host', fullTier, async () => {
   const room = { ...inMemory, name: 'choir', server: (await serve(0)).server };
   closedLater(await openRoom(room));
   const ending = new AbortController();

@@ -26,6 +26,7 @@ import { type RestoreAs, restoreStore } from '../../src/storage/restore-backup.t
 import { decodeFileRecord, exportGroup } from '../../src/storage/write-backup.ts';
 import { BackupFile } from '../../src/storage/read-backup.ts';
 import { codeOf, entry, founding, range, start, Store } from '../../toolkit/testing/acceptance.ts';
+import { fullTier } from '../cases.ts';
 import { group, otherGroup, record } from './fixtures.ts';
 import { data, fillSample, sampleReport, snapshot } from './sample.ts';
 
@@ -118,7 +119,7 @@ describe('a backup file', () => {
     expect((await inspectStoreFile(await file)).hardState?.commit).toBe(13);
   });
 
-  test('export and inspection can be aborted before and while they run', async () => {
+  test('export and inspection can be aborted before and while they run', fullTier, async () => {
     const name = `files-${made + 1}`;
     const database = await freshTab();
     await fillSample(database);

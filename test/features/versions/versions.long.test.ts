@@ -190,33 +190,36 @@ test('of two branches with one number, neither is newer, and the one that halts 
   expect(messageOf(b)).toBe('The update is waiting for A to reload.');
 });
 
-test.each(['root', 'a'] as const)('every tab of `%s` tells stranded commands from those of open tabs', async (code) => {
-  const machines = fork();
-  const { cluster } = await open({ machine: machines.root, members: 6, tabs: 3, outbox: true });
-  const [page = expect.fail(), second = page, third = page] = cluster.members;
-  for (const other of cluster.members.slice(3)) await other.crash();
-  for (const tab of [second, third]) await tab.reload({ machine: machines[code] });
-  await page.reload({ machine: machines.b });
-  await cluster.advance(1000);
-  await cluster.isolate(page);
-  await cluster.isolate(third);
-  for (const tab of [page, page, third]) tab.group.propose('typed', { timeoutMs: Infinity }).catch(() => undefined);
-  const shown = follow(second);
-  second.group.pendingInOtherTabs.subscribe(() => undefined);
-  await cluster.advance(5000);
-  expect([second.group.pendingInOtherTabs.getSnapshot(), shown().strandedCommands]).toEqual([3, 0]);
+test.each(someOf(['root', 'a'] as const))(
+  'every tab of `%s` tells stranded commands from those of open tabs',
+  async (code) => {
+    const machines = fork();
+    const { cluster } = await open({ machine: machines.root, members: 6, tabs: 3, outbox: true });
+    const [page = expect.fail(), second = page, third = page] = cluster.members;
+    for (const other of cluster.members.slice(3)) await other.crash();
+    for (const tab of [second, third]) await tab.reload({ machine: machines[code] });
+    await page.reload({ machine: machines.b });
+    await cluster.advance(1000);
+    await cluster.isolate(page);
+    await cluster.isolate(third);
+    for (const tab of [page, page, third]) tab.group.propose('typed', { timeoutMs: Infinity }).catch(() => undefined);
+    const shown = follow(second);
+    second.group.pendingInOtherTabs.subscribe(() => undefined);
+    await cluster.advance(5000);
+    expect([second.group.pendingInOtherTabs.getSnapshot(), shown().strandedCommands]).toEqual([3, 0]);
 
-  await page.reload({ machine: machines[code] });
-  const ofReloaded = follow(page);
-  page.group.pendingInOtherTabs.subscribe(() => undefined);
-  await cluster.advance(5000);
-  expect(page.group.pendingInOtherTabs.getSnapshot()).toBe(3);
-  expect([shown().strandedCommands, ofReloaded().strandedCommands]).toEqual([2, 2]);
+    await page.reload({ machine: machines[code] });
+    const ofReloaded = follow(page);
+    page.group.pendingInOtherTabs.subscribe(() => undefined);
+    await cluster.advance(5000);
+    expect(page.group.pendingInOtherTabs.getSnapshot()).toBe(3);
+    expect([shown().strandedCommands, ofReloaded().strandedCommands]).toEqual([2, 2]);
 
-  await page.reload({ machine: machines.merged });
-  await cluster.heal();
-  for (const other of cluster.members.slice(3)) await other.reopen();
-  await cluster.advance(30_000);
-  expect(page.group.state.filter((item) => item.endsWith(':typed'))).toHaveLength(3);
-  expect(shown().strandedCommands).toBe(0);
-});
+    await page.reload({ machine: machines.merged });
+    await cluster.heal();
+    for (const other of cluster.members.slice(3)) await other.reopen();
+    await cluster.advance(30_000);
+    expect(page.group.state.filter((item) => item.endsWith(':typed'))).toHaveLength(3);
+    expect(shown().strandedCommands).toBe(0);
+  },
+);

@@ -4,6 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { openCluster } from '../../../toolkit/testing/index.ts';
+import { someOf } from '../../cases.ts';
 import { type Application, lostIn, rows } from './edit-stories.ts';
 import { type ListMachine, plain } from './lists.ts';
 
@@ -27,7 +28,7 @@ const lists = (hasFingerprint: boolean): Application<string[], string> => ({
   has: (items, text) => items.includes(text),
 });
 
-describe.each(rows)('an edit in $who', (row) => {
+describe.each(someOf(rows))('an edit in $who', (row) => {
   test('C21 loses no command', async () => {
     expect(await lostIn(row, lists(true))).toEqual([]);
   });

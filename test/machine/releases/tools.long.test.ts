@@ -4,6 +4,8 @@ import { developmentMode } from '../../../src/features/development/development-m
 import { checkMachine } from '../../../src/machines/check-machine.ts';
 import { simulate } from '../../../toolkit/simulation/index.ts';
 import { checkMachineHistory, openCluster, runChaos } from '../../../toolkit/testing/index.ts';
+import { cases } from '../../cases.ts';
+import { firstSeeds } from '../../pinned-seeds.ts';
 import { collectWarnings } from '../../warnings.ts';
 import { fork, type ListOptions, plain, release } from './lists.ts';
 
@@ -28,7 +30,7 @@ test.each(variants)('`checkMachine` runs a release with %s, and finds its nondet
 });
 
 test.each(variants)('`simulate` runs a release with %s', (_, options) => {
-  for (const seed of [1, 2, 3]) {
+  for (const seed of firstSeeds(cases(3))) {
     let longest = 0;
     const { violation } = simulate({
       machine: mergeOf(options),

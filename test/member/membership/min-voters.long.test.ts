@@ -2,6 +2,7 @@
 import { assert, expect, onTestFinished, test } from 'vitest';
 import { defineMachine } from '../../../src/index.ts';
 import { openCluster, type VirtualClusterOptions } from '../../../toolkit/testing/index.ts';
+import { someOf } from '../../cases.ts';
 
 const rules = { name: 'count', initial: 0, apply: (n: number, _: null) => ({ state: n + 1, result: n + 1 }) };
 const open = defineMachine(rules);
@@ -30,10 +31,12 @@ async function meet(
 
 const pairs = [0, 1, 2, 3, 4].flatMap((one, _, all) => all.filter((other) => other > one).map((other) => [one, other]));
 
-test.each([
-  ['invites', open],
-  ['access control', controlled],
-])('V9 with %s, any three of five continue, meeting after meeting', async (_, machine) => {
+test.each(
+  someOf([
+    ['invites', open],
+    ['access control', controlled],
+  ] as const),
+)('V9 with %s, any three of five continue, meeting after meeting', async (_, machine) => {
   const { cluster, leave } = await meet(5, 5, { machine });
   await leave();
   for (const [meeting, absent] of pairs.entries()) {

@@ -2,6 +2,7 @@
 import { assert, expect, onTestFinished, test } from 'vitest';
 import { defineMachine } from '../../../src/index.ts';
 import { openCluster, type VirtualClusterOptions } from '../../../toolkit/testing/index.ts';
+import { fullTier } from '../../cases.ts';
 
 const rules = { name: 'count', initial: 0, apply: (n: number, _: null) => ({ state: n + 1, result: n + 1 }) };
 const machine = defineMachine(rules);
@@ -97,18 +98,22 @@ test('V13 with an explicit `hiddenMs`, a hidden phone keeps its vote and the lea
 test.each([
   [5, 'abcfghde', 'abc'],
   [3, 'abdefc', 'ab'],
-])('V14 three visitors of its second meeting take no vote from a team of %i', async (size, leaving, returning) => {
-  const { cluster, page, leave, arrive } = await meet(size, { autopilot: { minVoters: size } });
-  const team = 'abcde'.slice(0, size);
-  await leave(team);
-  for (const name of team) await page(name).jumpClock(dayMs);
-  await arrive(team);
-  for (let i = 0; i < 3; i++) await cluster.join();
-  await cluster.advance(3000);
-  await leave(leaving);
-  await arrive(returning);
-  expect(await page('a').propose(null)).toBe(1);
-});
+])(
+  'V14 three visitors of its second meeting take no vote from a team of %i',
+  fullTier,
+  async (size, leaving, returning) => {
+    const { cluster, page, leave, arrive } = await meet(size, { autopilot: { minVoters: size } });
+    const team = 'abcde'.slice(0, size);
+    await leave(team);
+    for (const name of team) await page(name).jumpClock(dayMs);
+    await arrive(team);
+    for (let i = 0; i < 3; i++) await cluster.join();
+    await cluster.advance(3000);
+    await leave(leaving);
+    await arrive(returning);
+    expect(await page('a').propose(null)).toBe(1);
+  },
+);
 
 test.each([
   ['invites', machine],

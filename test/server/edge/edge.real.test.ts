@@ -9,6 +9,7 @@ import { makeIdentity } from '../../../src/identity/host-keys.ts';
 import { decodeInvite, encodeInvite, signalingOf } from '../../../src/identity/invite.ts';
 import { openRoom } from '../../../src/node/index.ts';
 import { MemoryDatabase } from '../../../src/storage/memory.ts';
+import { fullTier } from '../../cases.ts';
 import { temporaryFolder } from '../hosting/fixture.ts';
 import { released } from '../../released/released-code.ts';
 import { requestOverSocket } from '../node/http/socket-requests.ts';
@@ -55,21 +56,25 @@ test('loses no acknowledged command when workerd is killed under writes', async 
   expect(new Set(newcomer.state).size).toBe(newcomer.state.length);
 });
 
-test('a Worker renders a rolled-back group, and its write completes after the recovery', async () => {
-  const workerd = await Workerd.start();
-  const { id, invite } = await workerd.act<Rendered>('propose', 'board', 'before');
-  const page = await (await browser()).join(list, invite);
-  await page.barrier();
-  await workerd.restartWithCopy('data', 'older');
-  await page.propose('in the page', { timeoutMs: 30_000 });
-  await workerd.restartWithCopy('older', 'data');
+test(
+  'a Worker renders a rolled-back group, and its write completes after the recovery',
+  { ...fullTier, timeout: 90_000 },
+  async () => {
+    const workerd = await Workerd.start();
+    const { id, invite } = await workerd.act<Rendered>('propose', 'board', 'before');
+    const page = await (await browser()).join(list, invite);
+    await page.barrier();
+    await workerd.restartWithCopy('data', 'older');
+    await page.propose('in the page', { timeoutMs: 30_000 });
+    await workerd.restartWithCopy('older', 'data');
 
-  await expect.poll(() => workerd.act('cause', 'board'), { interval: 1000 }).toEqual({ kind: 'awaits-recovery' });
-  expect(await workerd.act('open', 'board')).toMatchObject({ state: ['before'] });
-  const written = workerd.act('propose', 'board', 'afterwards');
-  await workerd.act('recover', 'board', id);
-  expect(await written).toMatchObject({ state: ['before', 'in the page', 'afterwards'] });
-}, 90_000);
+    await expect.poll(() => workerd.act('cause', 'board'), { interval: 1000 }).toEqual({ kind: 'awaits-recovery' });
+    expect(await workerd.act('open', 'board')).toMatchObject({ state: ['before'] });
+    const written = workerd.act('propose', 'board', 'afterwards');
+    await workerd.act('recover', 'board', id);
+    expect(await written).toMatchObject({ state: ['before', 'in the page', 'afterwards'] });
+  },
+);
 
 test("a recovery stores the acknowledged command that only an account's page has", async () => {
   const workerd = await Workerd.start();
@@ -159,45 +164,53 @@ test('onOpen resumes after a crash without a visitor, and an idle object keeps n
   await expect.poll(mirrored).toMatchObject({ commands: ['before', 'pending', 'after'] });
 });
 
-test('Z6 Z7 an object whose onOpen keeps throwing has no timer, and its alarm delivers the backlog', async () => {
-  const workerd = await Workerd.start();
-  await workerd.act('mirror', 'pause');
-  await workerd.act('propose', 'fed', 'pending');
-  await expect.poll(() => workerd.log).toContain('the mirror is paused');
-  await expect.poll(() => workerd.act('timers')).toBe(0);
-  expect(workerd.log).not.toContain('"problem":null');
-  await workerd.kill();
-  await workerd.run();
-  await workerd.act('mirror', 'continue');
-  await expect.poll(() => workerd.act('mirror')).toMatchObject({ commands: ['pending'] });
-  await expect.poll(() => workerd.act('timers')).toBe(0);
-});
+test(
+  'Z6 Z7 an object whose onOpen keeps throwing has no timer, and its alarm delivers the backlog',
+  fullTier,
+  async () => {
+    const workerd = await Workerd.start();
+    await workerd.act('mirror', 'pause');
+    await workerd.act('propose', 'fed', 'pending');
+    await expect.poll(() => workerd.log).toContain('the mirror is paused');
+    await expect.poll(() => workerd.act('timers')).toBe(0);
+    expect(workerd.log).not.toContain('"problem":null');
+    await workerd.kill();
+    await workerd.run();
+    await workerd.act('mirror', 'continue');
+    await expect.poll(() => workerd.act('mirror')).toMatchObject({ commands: ['pending'] });
+    await expect.poll(() => workerd.act('timers')).toBe(0);
+  },
+);
 
-test('stores the largest commands, and a snapshot above the size limit of a value', { timeout: 120_000 }, async () => {
-  const workerd = await Workerd.start();
-  const page = await createHosted(await workerd.address('/sync/g/large'));
-  const items = Array.from({ length: 10 }, (_, i) => String(i).repeat(1_040_000));
-  for (const item of items) await page.propose(item);
-  const { invite } = page;
-  /** Joins in a new browser, which reaches only the server, and returns how many snapshots it has needed. */
-  const snapshotsOfNewcomer = async (): Promise<number> => {
-    const host = await browser();
-    const newcomer = await host.join(list, invite);
-    await newcomer.barrier({ timeoutMs: 30_000 });
-    expect(newcomer.state.join() === items.join()).toBe(true);
-    const { snapshotsInstalled } = newcomer.metrics().counters;
-    host.close();
-    return snapshotsInstalled;
-  };
-  // A newcomer that downloads the log meanwhile would slow the copy of the snapshot down, and delay compaction (K8).
-  await expect.poll(() => workerd.act('logged')).toContain('info storage.snapshot-taken');
-  expect(await snapshotsOfNewcomer()).toBe(1);
-  await workerd.kill();
-  page.close();
-  await workerd.run();
-  expect(await snapshotsOfNewcomer()).toBe(1);
-  expect(workerd.log).toBe('');
-});
+test(
+  'stores the largest commands, and a snapshot above the size limit of a value',
+  { ...fullTier, timeout: 120_000 },
+  async () => {
+    const workerd = await Workerd.start();
+    const page = await createHosted(await workerd.address('/sync/g/large'));
+    const items = Array.from({ length: 10 }, (_, i) => String(i).repeat(1_040_000));
+    for (const item of items) await page.propose(item);
+    const { invite } = page;
+    /** Joins in a new browser, which reaches only the server, and returns how many snapshots it has needed. */
+    const snapshotsOfNewcomer = async (): Promise<number> => {
+      const host = await browser();
+      const newcomer = await host.join(list, invite);
+      await newcomer.barrier({ timeoutMs: 30_000 });
+      expect(newcomer.state.join() === items.join()).toBe(true);
+      const { snapshotsInstalled } = newcomer.metrics().counters;
+      host.close();
+      return snapshotsInstalled;
+    };
+    // A newcomer that downloads the log meanwhile would slow the copy of the snapshot down, and delay compaction (K8).
+    await expect.poll(() => workerd.act('logged')).toContain('info storage.snapshot-taken');
+    expect(await snapshotsOfNewcomer()).toBe(1);
+    await workerd.kill();
+    page.close();
+    await workerd.run();
+    expect(await snapshotsOfNewcomer()).toBe(1);
+    expect(workerd.log).toBe('');
+  },
+);
 
 test('a page of release 3c4d2b2 creates a group, and shares it with a current page', async () => {
   const workerd = await Workerd.start();

@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { openCluster, type VirtualServerOptions } from '../../../toolkit/testing/index.ts';
+import { fullTier } from '../../cases.ts';
 
 const rules = {
   name: 'text',
@@ -58,7 +59,7 @@ test.for([
   expect(await page.propose('alone')).toBeNull();
 });
 
-test('C16 a group above the size limit stays with the server, and can shrink', async () => {
+test('C16 a group above the size limit stays with the server, and can shrink', fullTier, async () => {
   const log: unknown[] = [];
   const server = { maxGroupBytes: 60_000, log: (event: unknown) => log.push(event) };
   const { cluster, page, writeInBackend } = await start(scheduled, server);

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { highWaterBytes } from '../../../src/transport/link.ts';
 import { encodeFrame } from '../../../src/transport/wire/frame-codec.ts';
+import { fullTier } from '../../cases.ts';
 import { group, memberOf, newSigner } from '../mesh/peers.ts';
 import { type Conditions, type Side, type SlowNetwork, slowNetwork } from './slow-network.ts';
 
@@ -203,7 +204,7 @@ describe('a full control lane', () => {
     expect(server.received).toHaveLength(accepted);
   });
 
-  test('does not queue link messages without limit', async () => {
+  test('does not queue link messages without limit', fullTier, async () => {
     const { client } = await full();
     for (let i = 0; i < 100_000 && client.end() === null; i++) client.link.offer(group, null);
     expect(client.end()?.reason).toBe('failed');

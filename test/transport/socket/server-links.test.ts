@@ -14,6 +14,7 @@ import { socketConnect } from '../../../src/transport/socket/socket-connection.t
 import { SocketAcceptor } from '../../../src/transport/socket/socket-acceptor.ts';
 import type { PeerLink } from '../../../src/transport/transport.ts';
 import { encodeFrame } from '../../../src/transport/wire/frame-codec.ts';
+import { fullTier } from '../../cases.ts';
 import { credentialsOf, entryOf, group, memberOf, newSigner } from '../mesh/peers.ts';
 
 const closing: (() => unknown)[] = [];
@@ -170,7 +171,7 @@ test('both ends detect a connection that silently drops all data', async () => {
   expect([...server.left, ...pages.flatMap(({ left }) => left)]).toEqual([false, false, false, false]);
 });
 
-test('a page reports a silent server as unreachable before it closes the link', async () => {
+test('a page reports a silent server as unreachable before it closes the link', fullTier, async () => {
   const { pages, proxy } = await linkedScene(2);
   const [{ problems, left }] = pages;
   proxy.isSilent = true;
