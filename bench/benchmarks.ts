@@ -68,6 +68,10 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     about: 'Time to recompute the state with 1 to 100 pending commands. Baseline: the reducer alone',
     load: async () => (await import('./optimistic.ts')).optimistic,
   },
+  board: {
+    about: "CPU time of the starter's board with 50 to 5,000 cards. Baselines: Yjs, and the smallest board",
+    load: async () => (await import('./board/board.ts')).board,
+  },
   snapshots: {
     about: 'Longest blocking step of taking or loading a snapshot of 1 to 50 MB',
     load: async () => (await import('./snapshots.ts')).snapshots,

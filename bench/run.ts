@@ -31,7 +31,7 @@ Without a case, failover and wan run all of their cases. wan needs root.
   --rounds N      Number of repetitions. Each benchmark has its own default
   --rooms N       Rooms in server-load, idle-rooms, capacity and failover overload (default: 100), or hosting (50)
   --sizes N,N     Browsers in traffic (default: 3,10,30,60,200), many-pages (10,30) or hosting-crowd (200,500),
-                  or megabytes in traces (50)
+                  cards in board (50,500,5000), or megabytes in traces (50)
   --seconds N     Duration of each phase of page-cpu (default: 60)
   --quiet N       Seconds without a command before page-cpu measures idle pages (default: 70)
   --against FILE  The dist/flotilla.js of another release, which page-cpu then measures too

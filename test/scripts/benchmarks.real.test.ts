@@ -15,6 +15,7 @@ const benchmarks = execFileSync(process.execPath, [...command, '--list'], { enco
 const unavailable = 3;
 
 const billed = '{requests,messages,rowsWritten,rowsRead,seconds}';
+const boardActions = '{leave,open,keystroke,remote-edit,remote-cursor,remote-move,offline-change}';
 
 /** The names of each benchmark's figures. Braces expand as in a shell, and a final `/floor` stands for a baseline. */
 const expected: Readonly<Record<string, readonly string[]>> = {
@@ -39,6 +40,11 @@ const expected: Readonly<Record<string, readonly string[]>> = {
   startup: ['startup.{plain,signed}/floor'],
   state: ['state{,.chromium}.object.{100,1000,10000,1000.grown}/floor', 'state{,.chromium}.table.{100,1000,10000}'],
   optimistic: ['optimistic.{1,10,100}/floor'],
+  board: [
+    'board.{2,4}.{newcomer.log/floor,newcomer.snapshot/floor,optimistic-read,offline-change/floor}',
+    `board.2.page.${boardActions}`,
+    `board.4.page.${boardActions}/floor`,
+  ],
   snapshots: ['snapshot.{taken,restored}.1'],
   throughput: ['throughput.{object,bytes}/floor'],
   digests: ['digests.1000/floor'],
