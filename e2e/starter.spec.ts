@@ -3,6 +3,7 @@
  * and leaving. `create.spec.ts` and `board-week.spec.ts` test it as a created project.
  */
 import { devices, type Locator, type Page } from 'playwright/test';
+import { accessibilityViolations } from './accessibility.ts';
 import { expect } from './fixtures.ts';
 import {
   add,
@@ -36,7 +37,7 @@ test('cards move by mouse, keyboard and touch, and a full column returns them', 
   await expect(cards(ann, 'Done')).toHaveText(['Shop']);
 
   await button(ann, 'Move Cook').press('Space');
-  await expect(ann.getByText('Picked up Cook.').or(ann.getByText('To do, place 1'))).toBeAttached();
+  await expect(ann.getByText('Picked up Cook.')).toBeAttached();
   await ann.keyboard.press('ArrowDown');
   await expect(ann.getByText('To do, place 2')).toBeAttached();
   await ann.keyboard.press('Space');
@@ -63,6 +64,48 @@ test('cards move by mouse, keyboard and touch, and a full column returns them', 
   await expect(cards(ann, 'To do')).toHaveText(['Cook']);
   await add(ann, 'Doing', 'Sail');
   await expect(ann.getByLabel('New card in Doing')).toHaveValue('Sail');
+});
+
+test('a keyboard drag announces each place, stops in an empty column, and passes axe', async ({ visit }) => {
+  const ann = await visit('Ann');
+  await add(ann, 'To do', 'Pack', 'Cook');
+  await add(ann, 'Done', 'Shop');
+  const handle = button(ann, 'Move Cook');
+  const announcement = ann.locator('.columns [aria-live]');
+  await expect(handle).toHaveAttribute('aria-roledescription', 'draggable');
+  await expect(handle).toHaveAttribute('aria-pressed', 'false');
+  await expect(handle).toHaveAccessibleDescription(/^Space picks the card up.*arrows/);
+  expect(await accessibilityViolations(ann)).toEqual([]);
+
+  await handle.press('Space');
+  await expect(announcement).toHaveText('Picked up Cook.');
+  await expect(handle).toHaveAttribute('aria-pressed', 'true');
+  expect(await accessibilityViolations(ann)).toEqual([]);
+  const steps = [
+    { keys: ['ArrowDown', 'ArrowLeft', 'ArrowUp'], place: 'To do, place 1' },
+    { keys: ['ArrowUp', 'ArrowRight'], place: 'Doing, place 1' },
+    { keys: ['ArrowRight', 'ArrowRight', 'ArrowDown'], place: 'Done, place 2' },
+  ];
+  for (const { keys, place } of steps) {
+    for (const key of keys) await ann.keyboard.press(key);
+    await expect(announcement).toHaveText(place);
+    await expect(handle).toHaveAttribute('aria-pressed', 'true');
+  }
+  await ann.keyboard.press('Space');
+  await expect(announcement).toHaveText('Dropped.');
+  await expect(cards(ann, 'Done')).toHaveText(['Shop', 'Cook']);
+  await expect(handle).toHaveAttribute('aria-pressed', 'false');
+  await expect(handle).toBeFocused();
+
+  await ann.keyboard.press('Space');
+  await expect(announcement).toHaveText('Picked up Cook.');
+  await ann.keyboard.press('ArrowLeft');
+  await expect(announcement).toHaveText('Doing, place 1');
+  await ann.keyboard.press('Escape');
+  await expect(announcement).toHaveText('Cancelled.');
+  await expect(cards(ann, 'Done')).toHaveText(['Shop', 'Cook']);
+  await expect(cards(ann, 'Doing')).toHaveCount(0);
+  await expect(handle).toBeFocused();
 });
 
 /** Drags a card to a point below the top of an element, without dropping it. Each point is reached in one jump. */

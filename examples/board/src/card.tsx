@@ -1,12 +1,10 @@
-import { useSortable } from '@dnd-kit/react/sortable';
+import { useDraggable } from '@dnd-kit/react';
 import { type KeyboardEvent, memo, useRef } from 'react';
 import { flushSync } from 'react-dom';
-import { type Card, type ColumnId, maxTextLength } from './board.ts';
+import { type Card, maxTextLength } from './board.ts';
 import { dragHelpId } from './dragging.tsx';
 import { isComposing, useDraft } from './drafts.ts';
 import type { Change } from './use-changes.ts';
-
-type Props = { card: Card; column: ColumnId; index: number; change: Change };
 
 type Caret = { hasFocus: boolean; selection: Parameters<HTMLTextAreaElement['setSelectionRange']> };
 
@@ -29,9 +27,9 @@ function keepCaret(editor: HTMLTextAreaElement) {
 }
 
 // The reducer keeps the objects of unchanged cards, so `memo` skips them.
-export const CardView = memo(function CardView({ card, column, index, change }: Props) {
+export const CardView = memo(function CardView({ card, change }: { card: Card; change: Change }) {
   const { id, text } = card;
-  const { ref, handleRef, isDragging } = useSortable({ id, index, group: column, data: card });
+  const { ref, handleRef, isDragging } = useDraggable({ id });
   const draft = useDraft(id, text, change);
   const textButton = useRef<HTMLButtonElement>(null);
 

@@ -1,21 +1,32 @@
 /** Where a dragged card goes. A drag rearranges a copy of the columns, while other users can change the board. */
-import type { DragMoveEvent } from '@dnd-kit/react';
+import type { Droppable } from '@dnd-kit/dom';
 import { type Card, type ColumnId, columnIds, type Columns, findCard } from './board.ts';
 
-type Place = { column: ColumnId; index: number };
+export type Place = { column: ColumnId; index: number };
 
-/**
- * Returns the place for a card that is over a column, but over none of its cards; otherwise null. dnd-kit would choose
- * an end by the column's middle, which is far below the cards of a short column.
- */
-export function placeInFreeSpace({ target }: DragMoveEvent['operation'], y: number): Place | null {
+/** Returns the place for a card that the pointer holds over `target`, or null if that is no column. */
+export function placeAtHeight(target: Droppable | null, y: number): Place | null {
   const column = columnIds.find((id) => id === target?.id);
   if (!column) return null;
-  const cards = target?.element?.querySelectorAll('.card:not([data-dnd-dragging], [data-dnd-placeholder])') ?? [];
-  const above = [...cards]
-    .map((card) => card.getBoundingClientRect())
-    .filter(({ top, height }) => top + height / 2 < y);
-  return { column, index: above.length };
+  const cards = [
+    ...(target?.element?.querySelectorAll('.card:not([data-dnd-dragging], [data-dnd-placeholder])') ?? []),
+  ];
+  const index = cards.findIndex((card) => {
+    const { top, height } = card.getBoundingClientRect();
+    return top + height / 2 >= y;
+  });
+  return { column, index: index < 0 ? cards.length : index };
+}
+
+/** Returns the next place in the direction of an arrow key, or null at the edge of the board. */
+export function placeBeside(columns: Columns, id: string, direction: { x: number; y: number }): Place | null {
+  const found = findCard(columns, id);
+  if (!found) return null;
+  const column = columnIds[columnIds.indexOf(found.column) + Math.sign(direction.x)];
+  if (!column) return null;
+  const index = columns[found.column].indexOf(found.card) + Math.sign(direction.y);
+  if (column !== found.column) return { column, index: Math.min(index, columns[column].length) };
+  return columns[column][index] ? { column, index } : null;
 }
 
 export function withCardAt(columns: Columns, id: string, { column, index }: Place): Columns {
