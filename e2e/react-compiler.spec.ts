@@ -4,37 +4,14 @@
  */
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { transformAsync } from '@babel/core';
 import type { Page } from 'playwright/test';
-import { normalizePath, type Plugin } from 'vite';
+import type { Plugin } from 'vite';
 import { at } from '../scripts/shared/pages.ts';
 import { pathsBelow } from '../scripts/shared/paths-below.ts';
 import type { TabCluster } from '../toolkit/playwright/index.ts';
 import { expect, test } from './fixtures.ts';
+import { folder, reactCompiler } from './react-compiler.ts';
 import { add, button, cards, dragTo, drop, linkOf, newTab, region, serveStarter, status } from './starter.ts';
-
-const folder = normalizePath(at('examples/board/src'));
-
-/** Compiles the modules in the starter's folder, and adds the name of each compiled function to `compiled`. */
-function reactCompiler(compiled: Set<string>): Plugin {
-  const logEvent = (_file: string, { kind, fnName }: { kind: string; fnName: string }): void => {
-    if (kind === 'CompileSuccess') compiled.add(fnName);
-  };
-  return {
-    name: 'react-compiler',
-    enforce: 'pre',
-    async transform(code, filename) {
-      if (!filename.startsWith(folder) || !/\.tsx?$/.test(filename)) return null;
-      const result = await transformAsync(code, {
-        filename,
-        configFile: false,
-        parserOpts: { plugins: filename.endsWith('x') ? ['typescript', 'jsx'] : ['typescript'] },
-        plugins: [['babel-plugin-react-compiler', { logger: { logEvent } }]],
-      });
-      return result?.code;
-    },
-  };
-}
 
 /** Keeps the commands of a follower from being sent, while it still receives the others'. Returns both pages. */
 async function muteFollower(group: TabCluster<unknown, unknown, unknown>): Promise<{ late: Page; leading: Page }> {
@@ -122,10 +99,10 @@ const modules: Readonly<Record<string, string>> = {
     export const counter = defineMachine({ name: 'counter', initial: 0, apply: (n) => ({ state: n + 1, result: null }) });
     const machine = defineMachine({
       name: 'card',
-      initial: { title: '' },
+      initial: { title: '', notes: [{ id: 'a', text: 'First note' }] },
       apply(state, { title }) {
         if (title === state.title) throw new Error('Taken');
-        return { state: { title }, result: null };
+        return { state: { ...state, title }, result: null };
       },
     });
     export const options = { machine, signaling: '/signaling', iceServers: [], outbox: true };`,
@@ -137,6 +114,7 @@ const modules: Readonly<Record<string, string>> = {
     import { App } from './App.tsx';
     import { Board, NewBoard } from './Board.tsx';
     import { CardWarning } from './CardWarning.tsx';
+    import { Notes } from './Notes.tsx';
     import { DraftTitle, LiveTitle } from './LiveTitle.tsx';
     import { LoadingBar } from './LoadingBar.tsx';
     import { MemberCount } from './MemberCount.tsx';
@@ -150,7 +128,7 @@ const modules: Readonly<Record<string, string>> = {
         <section aria-label="Unsaved"><UnsavedChanges /></section>
         <section aria-label="Warning"><CardWarning card="a" /></section>
         <LoadingBar cause={useConnection(({ cause }) => cause)} />
-        <LiveTitle /><DraftTitle /><MemberCount /><SaveStatus />
+        <LiveTitle /><DraftTitle /><MemberCount /><SaveStatus /><Notes />
       </>;
     }
     createRoot(document.querySelector('#root')).render(
@@ -192,6 +170,7 @@ test("the guides' React snippets work with React Compiler @long", async ({ clust
     });
     const [{ page: ann }, { page: ben }] = group.members;
     await expect(ann.getByText('Members: 3')).toBeVisible();
+    await expect(ann.getByText('First note')).toBeVisible();
     await ann.getByLabel('Title').first().pressSequentially('Live');
     await expect(ben.getByLabel('Title').last()).toHaveValue('Live');
     await ben.getByLabel('Title').last().fill('Draft');

@@ -24,7 +24,7 @@ export async function serveStarter(...plugins: readonly Plugin[]): Promise<Site>
 export type Visit = (name: string, address?: string, device?: BrowserContextOptions) => Promise<Page>;
 
 /** Returns the `test` of a file. Its tests share one build of the starter. */
-export function starterTest(): TestType<{ readonly visit: Visit }, object> {
+export function starterTest(...plugins: readonly Plugin[]): TestType<{ readonly visit: Visit }, object> {
   let site: Site;
   const test = base.extend<{ readonly visit: Visit }>({
     visit: async ({ browser }, use) => {
@@ -46,7 +46,7 @@ export function starterTest(): TestType<{ readonly visit: Visit }, object> {
   });
 
   test.beforeAll(async () => {
-    site = await serveStarter();
+    site = await serveStarter(...plugins);
   });
   test.afterAll(() => site.close());
 
