@@ -335,7 +335,7 @@ export async function joinGroup<State, Command, Result, Value = unknown>(
  * Joins the group whose invite is in the page's URL, or else creates a group and puts its invite there, without a
  * history entry. While the group is open, the invite stays in the fragment beside a heading or a route, as in
  * `#/route?flotilla=...`. If the user pastes another invite, the page reloads. In an application with a router, a
- * sign-in or monitoring, use `openInApp`.
+ * sign-in or monitoring, use `openInApp`. See `docs/getting-started.md` in this package.
  * @throws RaftError any error of `createGroup` and `joinGroup`; NOT_SUPPORTED outside a page
  */
 export async function openFromUrl<State, Command, Result, Value = unknown>(
@@ -358,7 +358,8 @@ export async function openFromUrl<State, Command, Result, Value = unknown>(
  * Opens a group in an application that owns its address, and never puts an invite there. Joins with the invite that
  * `captureInvite` has taken from a link, or else reopens the stored group. Without `id`, it prefers this tab's link,
  * then this tab's group, then a pending invite of another tab, and then this browser's last group. An invite whose
- * join the user has abandoned comes last. Share the group with `inviteLink`.
+ * join the user has abandoned comes last. Share the group with `inviteLink`. See `docs/guides/routing.md` in this
+ * package.
  * @throws RaftError NO_SUCH_GROUP, and any error of `createGroup` and `joinGroup`
  */
 export async function openInApp<State, Command, Result, Value = unknown>(
@@ -392,7 +393,7 @@ export async function openInApp<State, Command, Result, Value = unknown>(
  * storage, even offline. Otherwise the tab joins the group that peers in the room offer, or creates the group if the
  * room is empty. Resolves when this tab has the group's state. There is no timeout, so the call keeps waiting while
  * there is no connection or all members are offline; use `signal` to cancel. With `create: false`, it also waits in an
- * empty room, and reports that to `waiting`.
+ * empty room, and reports that to `waiting`. See `docs/guides/rooms.md` in this package.
  *
  * At a server's named address, a user whom `authorize` identifies joins the backend's group as that account. The call
  * then also fails with NOT_ALLOWED if the user is refused, and with NO_SUCH_GROUP until the backend creates the group.

@@ -206,7 +206,8 @@ type ResultOf<Output> = Output extends { readonly result: infer Result } ? Resul
 const noData = new Uint8Array(0);
 
 /**
- * Defines a later version of a machine. `migrate` and `migrateCommand` get their types from `previous`.
+ * Defines a replicated state machine from a deterministic reducer. In a later version of a machine, `migrate` and
+ * `migrateCommand` get their types from `previous`. See `docs/guides/state-machines.md` in this package.
  * @throws RaftError INVALID_ARGUMENT if an option is invalid, such as an initial state that is not plain data
  */
 export function defineMachine<State, Command, Result, PreviousState, PreviousCommand>(
@@ -214,7 +215,8 @@ export function defineMachine<State, Command, Result, PreviousState, PreviousCom
     MigrationOptions<State, Command, PreviousState, PreviousCommand>,
 ): PeopleMachine<State, Command, Result>;
 /**
- * Defines a later version of a machine. `migrate` and `migrateCommand` get their types from `previous`.
+ * Defines a replicated state machine from a deterministic reducer. In a later version of a machine, `migrate` and
+ * `migrateCommand` get their types from `previous`. See `docs/guides/state-machines.md` in this package.
  * @throws RaftError INVALID_ARGUMENT if an option is invalid, such as an initial state that is not plain data
  */
 export function defineMachine<State, Command, Result, PreviousState, PreviousCommand>(
@@ -222,14 +224,16 @@ export function defineMachine<State, Command, Result, PreviousState, PreviousCom
     MigrationOptions<State, Command, PreviousState, PreviousCommand>,
 ): ReducerMachine<State, Command, Result>;
 /**
- * Defines a replicated state machine from a reducer. The state, command and result types are inferred.
+ * Defines a replicated state machine from a reducer. The state, command and result types are inferred. See
+ * `docs/guides/state-machines.md` in this package.
  * @throws RaftError INVALID_ARGUMENT if an option is invalid, such as an initial state that is not plain data
  */
 export function defineMachine<State, Command, Result = void>(
   options: PeopleMachineOptions<State, Command, Result>,
 ): PeopleMachine<State, Command, Result>;
 /**
- * Defines a replicated state machine from a reducer. The state, command and result types are inferred.
+ * Defines a replicated state machine from a reducer. The state, command and result types are inferred. See
+ * `docs/guides/state-machines.md` in this package.
  * @throws RaftError INVALID_ARGUMENT if an option is invalid, such as an initial state that is not plain data
  */
 export function defineMachine<State, Command, Result = void>(

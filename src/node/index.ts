@@ -121,7 +121,7 @@ export async function createGroup<State, Command, Result, Value = unknown>(
 
 /**
  * Opens the group of a named room, like `openRoom` in a browser. All groups in one `directory` or `database` share a
- * host, and therefore its ICE servers.
+ * host, and therefore its ICE servers. See `docs/guides/rooms.md` in this package.
  * @throws RaftError INVALID_ARGUMENT, ROOM_CONFLICT, ABORTED, CLOSED, BANNED, REMOVED, WRONG_MACHINE, NOT_SUPPORTED,
  * STORAGE_IN_USE, STORAGE_FAILED, STORAGE_CORRUPT
  */

@@ -356,7 +356,7 @@ export function hooksFor<State, Command, Result, Value = unknown>(
 
 /**
  * Opens a group on mount and closes it on unmount, once its pending commands have settled or 10 s have passed.
- * Safe under StrictMode: an immediate remount reuses the group.
+ * Safe under StrictMode: an immediate remount reuses the group. See `docs/guides/react.md` in this package.
  *
  * ```ts
  * const opened = useOpenGroup(joinGroup, { machine, invite });

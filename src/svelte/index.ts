@@ -58,7 +58,8 @@ const contextKey = Symbol('flotilla group');
 
 /**
  * Opens a group when the component mounts, and never during server rendering. Closes it when the component is
- * destroyed, once its pending commands have settled or 10 s have passed.
+ * destroyed, once its pending commands have settled or 10 s have passed. See `docs/guides/vue-and-svelte.md` in this
+ * package.
  * @param open `openRoom`, `joinGroup`, `openGroup`, `createGroup`, or a function that forwards its options to one
  * @param options passed to `open`, with `waiting` and `signal` added. A getter is called only in the browser.
  * @param key identifies the group; when it changes, `open` is called again. Options that change under the same key have
