@@ -22,6 +22,11 @@ const packed = await packLibrary(findLibrary());
 const hostable = ['board', 'signaling-worker'];
 const matches = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, part = '']) => part);
 
+test.each([false, true])('the starter tells coding assistants where the manual is (hosted: %s)', (hosted) => {
+  const { files } = projectFrom(packed, 'board', 'app', { hosted });
+  expect(files.get('AGENTS.md')?.toString()).toContain('](node_modules/flotilla/README.md#documentation)');
+});
+
 describe.each(listExamples(findLibrary()))('a project from %s', (example) => {
   const { files, commands, advice } = projectFrom(packed, example, 'My Project');
   const textOf = (path: string): string => files.get(path)?.toString() ?? '';
@@ -106,7 +111,8 @@ describe.each(listExamples(findLibrary()))('a project from %s', (example) => {
         ? paths.some((path) => `${path}/`.startsWith(posix.join(link, '/')))
         : existsSync(published);
     };
-    expect(matches(readme, /\]\((?!\w+:)([^)#]+)/g).filter((link) => !isPresent(link))).toEqual([]);
+    const links = matches(readme + textOf('AGENTS.md'), /\]\((?!\w+:)([^)#]+)/g);
+    expect(links.filter((link) => !isPresent(link))).toEqual([]);
   });
 
   test('lets Git track all of its files, and ignore what the example ignores', () => {
