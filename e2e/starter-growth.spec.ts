@@ -1,4 +1,4 @@
-/** What the starter does for one action must not grow with the board. Counts renders of cards and runs of the reducer. */
+/** Counts the renders of cards and the runs of the reducer for one action, which must not grow with the board. */
 import type { Page } from 'playwright/test';
 import type { Plugin } from 'vite';
 import { test as base, expect } from './fixtures.ts';
