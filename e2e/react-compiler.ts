@@ -3,7 +3,7 @@ import { transformAsync } from '@babel/core';
 import { normalizePath, type Plugin } from 'vite';
 import { at } from '../scripts/shared/pages.ts';
 
-export const folder = normalizePath(at('examples/board/src'));
+export const folder: string = normalizePath(at('examples/board/src'));
 
 /** Compiles the modules in the starter's folder, and adds the name of each compiled function to `compiled`. */
 export function reactCompiler(compiled: Set<string>): Plugin {
