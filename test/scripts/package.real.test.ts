@@ -123,6 +123,6 @@ test('the package contains the targets of the links in its README and its manual
     return [...prose.matchAll(/\]\((?!\w+:)([^)#]+)/g)].map(([, href = '']) => join(dirname(page), href));
   });
   expect(targets).toContain('docs/getting-started.md');
-  // The demo and the tests are only in the repository.
-  expect(targets.filter((path) => !existsSync(join(root, path)) && !/^(demo|test)\//.test(path))).toEqual([]);
+  // The tests are only in the repository.
+  expect(targets.filter((path) => !existsSync(join(root, path)) && !path.startsWith('test/'))).toEqual([]);
 });
