@@ -1,0 +1,120 @@
+/** A developer adds roles to a deployed starter, as "Share with viewers and editors" in the access control guide says. */
+import { readFileSync } from 'node:fs';
+import type { BrowserContext, Page } from 'playwright/test';
+import { at } from '../scripts/shared/pages.ts';
+import { createProject, type CreatedProject } from './created-project.ts';
+import { DeployedProject } from './deployed-project.ts';
+import { test as base, expect } from './fixtures.ts';
+import { add, button, cards, linkOf, newTab, status } from './starter.ts';
+
+interface Fixtures {
+  readonly project: CreatedProject;
+  readonly site: DeployedProject;
+  /** Opens the address in a new browser. */
+  readonly visit: (address: string) => Promise<Page>;
+}
+
+const test = base.extend<Fixtures>({
+  async project({}, use) {
+    const project = await createProject();
+    await use(project);
+    project.remove();
+  },
+  async site({ project }, use) {
+    const site = await DeployedProject.open(project);
+    await use(site);
+    await site.stop();
+  },
+  async visit({ browser }, use) {
+    const contexts: BrowserContext[] = [];
+    await use(async (address) => {
+      const context = await browser.newContext();
+      contexts.push(context);
+      const page = await context.newPage();
+      await page.goto(address);
+      return page;
+    });
+    await Promise.all(contexts.map((context) => context.close()));
+  },
+});
+test.describe.configure({ timeout: 900_000 });
+test.use({ actionTimeout: 60_000 });
+
+const saved = 'All changes are saved';
+
+function followGuide(site: DeployedProject): void {
+  const guide = readFileSync(at('docs/guides/access-control.md'), 'utf8');
+  const [, component = '', file = ''] = /```tsx\n(\/\/ (src\/share-with-roles\.tsx)\n.*?)```/s.exec(guide) ?? [];
+  site.write(file, component);
+  site.edit('src/board.ts', 'defineMachine({', "defineMachine({ may: 'editor',");
+  site.edit('src/dialogs.tsx', '<ShareLink />', '<ShareWithRoles />');
+  site.edit('src/dialogs.tsx', '\nimport ', "\nimport { ShareWithRoles } from './share-with-roles.tsx';\nimport ");
+}
+
+async function openShare(page: Page, access: string): Promise<void> {
+  await button(page, 'Share').click();
+  await page.getByLabel('Access').selectOption(access);
+}
+
+/** Returns the link that Share offers, after a click on the button `creation` if there is one. */
+async function share(page: Page, access: string, creation?: string): Promise<string> {
+  await openShare(page, access);
+  if (creation !== undefined) await button(page, creation).click();
+  const link = await page.getByLabel('Share link').inputValue();
+  await button(page, 'Close').click();
+  return link;
+}
+
+/** Only a user who is no owner is told this. */
+async function expectNoLink(page: Page, access: string): Promise<void> {
+  await openShare(page, access);
+  await expect(page.getByRole('dialog')).toContainText('Ask an owner');
+  await button(page, 'Close').click();
+}
+
+for (const isHosted of [false, true]) {
+  test(`Share makes no owners and no dead links, ${isHosted ? 'with' : 'without'} hosting @long`, async ({
+    site,
+    visit,
+  }) => {
+    if (isHosted) site.applyDiffs(site.readmeSection(/host/));
+    await site.deploy();
+    const ann = await visit(site.address);
+    await button(ann, 'New board').click();
+    await add(ann, 'To do', 'Pack');
+    const oldLink = await linkOf(ann);
+    const away = await visit(oldLink);
+    await expect(cards(away, 'To do')).toHaveText(['Pack']);
+    await expect(status(away)).toHaveText(saved);
+    await away.close();
+    await add(ann, 'To do', 'Cook');
+    await expect(status(ann)).toHaveText(saved);
+
+    followGuide(site);
+    await site.deploy();
+    await ann.reload();
+    const editorLink = await share(ann, 'Can edit', 'Replace the old link');
+    const viewerLink = await share(ann, 'Can view', 'Create a link');
+    await expect((await visit(oldLink)).getByRole('alert')).toContainText(/link|invite/);
+
+    const editor = await visit(editorLink);
+    await add(editor, 'To do', 'Read');
+    await expect(cards(ann, 'To do')).toHaveText(['Pack', 'Cook', 'Read']);
+    await expectNoLink(editor, 'Can view');
+    expect(await share(editor, 'Can edit')).toBe(editorLink);
+
+    const viewer = await visit(viewerLink);
+    await add(viewer, 'To do', 'Swim');
+    await expect(viewer.getByRole('alert')).toContainText('You can view this');
+    await expect(cards(viewer, 'To do')).toHaveText(['Pack', 'Cook', 'Read']);
+    await expectNoLink(viewer, 'Can edit');
+    await viewer.close();
+
+    // A member from before the roles stays one, although the link that it joined with is revoked.
+    const back = await newTab(away.context(), ann.url());
+    await add(back, 'To do', 'Rest');
+    await expect(cards(ann, 'To do')).toHaveText(['Pack', 'Cook', 'Read', 'Rest']);
+    const newcomer = await visit(await share(back, 'Can edit', 'Create a link'));
+    await expectNoLink(newcomer, 'Can view');
+  });
+}
