@@ -1,9 +1,8 @@
-/** A developer adds roles to a deployed starter, as "Share with viewers and editors" in the access control guide says. */
-import { readFileSync } from 'node:fs';
+/** A developer adds roles to a deployed starter, as docs/guides/access-control.md says. */
 import type { BrowserContext, Page } from 'playwright/test';
-import { at } from '../scripts/shared/pages.ts';
 import { createProject, type CreatedProject } from './created-project.ts';
 import { DeployedProject } from './deployed-project.ts';
+import { blockOf } from './example.ts';
 import { test as base, expect } from './fixtures.ts';
 import { add, button, cards, linkOf, newTab, status } from './starter.ts';
 
@@ -43,9 +42,7 @@ test.use({ actionTimeout: 60_000 });
 const saved = 'All changes are saved';
 
 function followGuide(site: DeployedProject): void {
-  const guide = readFileSync(at('docs/guides/access-control.md'), 'utf8');
-  const [, component = '', file = ''] = /```tsx\n(\/\/ (src\/share-with-roles\.tsx)\n.*?)```/s.exec(guide) ?? [];
-  site.write(file, component);
+  site.write('src/share-with-roles.tsx', blockOf('docs/guides/access-control.md', 'tsx'));
   site.edit('src/board.ts', 'defineMachine({', "defineMachine({ may: 'editor',");
   site.edit('src/dialogs.tsx', '<ShareLink />', '<ShareWithRoles />');
   site.edit('src/dialogs.tsx', '\nimport ', "\nimport { ShareWithRoles } from './share-with-roles.tsx';\nimport ");
