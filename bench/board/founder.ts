@@ -4,18 +4,15 @@
  */
 import { createGroup } from '../../src/node/index.ts';
 import { createTransport } from '../../src/transport/custom/index.ts';
-import { additionsOf, machine } from './workload.ts';
+import { additionsOf, memberOptions } from './workload.ts';
 
 const [cards, start] = process.argv.slice(2);
 const batch = 50;
 
 const transport = createTransport();
 const group = await createGroup({
-  machine,
-  storage: 'memory',
+  ...memberOptions,
   transport,
-  // Each newcomer leaves without notice, so none may become a voter.
-  autopilot: false,
   ...(start === 'snapshot' && { snapshots: { newcomersSkipLog: true } }),
 });
 

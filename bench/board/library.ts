@@ -7,7 +7,7 @@ import { joinGroup } from '../../src/node/index.ts';
 import { createTransport } from '../../src/transport/custom/index.ts';
 import { type Report, timed } from '../measure.ts';
 import { step } from '../watchdog.ts';
-import { additionsOf, type BoardGroup, cardOf, countCards, editsOf, machine, type Plan } from './workload.ts';
+import { additionsOf, type BoardGroup, cardOf, countCards, editsOf, memberOptions, type Plan } from './workload.ts';
 
 /** The JIT compiler needs several rounds, because a newcomer runs most of its code only once. */
 const warmUpRounds = 3;
@@ -45,8 +45,9 @@ async function join({ child, invite, cards }: Founder): Promise<Newcomer> {
   const channel = transport.addChannel({ send: (message) => void child.send(message) });
   const receive = (message: Uint8Array): void => channel.receive(message);
   child.on('message', receive);
-  const group = await joinGroup({ machine, storage: 'memory', transport, invite });
-  const received = (await group.read(countCards, { timeoutMs: Infinity })).value;
+  // With `waiting`, the call waits for the state however long that takes.
+  const group = await joinGroup({ ...memberOptions, transport, invite, waiting: () => undefined });
+  const received = countCards(group.state);
   if (received !== cards) throw new Error(`a newcomer has ${received} cards instead of ${cards}`);
   const disconnect = (): void => {
     child.off('message', receive);

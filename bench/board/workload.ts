@@ -37,7 +37,16 @@ export type BoardGroup = Group<Board, Command, unknown>;
 type BoardMachine = MachineDefinition<Board, Command, unknown>;
 
 const rules = new URL('../../examples/board/src/board.ts', import.meta.url);
-export const machine: BoardMachine = ((await import(rules.href)) as { readonly machine: BoardMachine }).machine;
+const { machine } = (await import(rules.href)) as { readonly machine: BoardMachine };
+
+interface MemberOptions {
+  readonly machine: BoardMachine;
+  readonly storage: 'memory';
+  readonly autopilot: false;
+}
+
+/** The options of the members in Node. Each newcomer leaves without notice, so none may become a voter. */
+export const memberOptions: MemberOptions = { machine, storage: 'memory', autopilot: false };
 
 /** The id is as long as the starter's, which is a UUID. */
 export const cardOf = (number: number): Card => ({ id: String(number).padStart(36, '0'), text: `Card ${number}` });
