@@ -68,9 +68,13 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     about: 'Time to recompute the state with 1 to 100 pending commands. Baseline: the reducer alone',
     load: async () => (await import('./optimistic.ts')).optimistic,
   },
-  board: {
-    about: "CPU time of the starter's board with 50 to 5,000 cards. Baselines: Yjs, and the smallest board",
-    load: async () => (await import('./board/board.ts')).board,
+  'board library': {
+    about: "CPU time of joining the starter's board with 50 to 5,000 cards, and of offline changes. Baseline: Yjs",
+    load: async () => (await import('./board/library.ts')).boardLibrary,
+  },
+  'board page': {
+    about: "CPU time of the starter's page with 50 to 5,000 cards. Baseline: the smallest board",
+    load: async () => (await import('./board/page.ts')).boardPage,
   },
   snapshots: {
     about: 'Longest blocking step of taking or loading a snapshot of 1 to 50 MB',

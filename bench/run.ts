@@ -26,7 +26,7 @@ ${Object.entries(benchmarks)
   .map(([title, { about }]) => `  ${title.padEnd(20)} ${about}`)
   .join('\n')}
 
-Without a case, failover and wan run all of their cases. wan needs root.
+Without a case, board, failover and wan run all of their cases. wan needs root.
 
   --rounds N      Number of repetitions. Each benchmark has its own default
   --rooms N       Rooms in server-load, idle-rooms, capacity and failover overload (default: 100), or hosting (50)

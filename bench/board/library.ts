@@ -5,9 +5,9 @@ import * as Y from 'yjs';
 import { middleOf } from '../../scripts/shared/figures.ts';
 import { joinGroup } from '../../src/node/index.ts';
 import { createTransport } from '../../src/transport/custom/index.ts';
-import { type Report, timed } from '../measure.ts';
+import { type Measure, type Report, timed } from '../measure.ts';
 import { step } from '../watchdog.ts';
-import { additionsOf, type BoardGroup, cardOf, countCards, editsOf, memberOptions, type Plan } from './workload.ts';
+import { additionsOf, type BoardGroup, cardOf, countCards, editsOf, memberOptions, planOf } from './workload.ts';
 
 /** The JIT compiler needs several rounds, because a newcomer runs most of its code only once. */
 const warmUpRounds = 3;
@@ -145,7 +145,8 @@ async function measureOffline(report: Report, founder: Founder, rounds: number):
   report({ name: `board.${cards}.offline-change`, ...middleOf(samples), floor: middleOf(floors).value, unit: 'ms' });
 }
 
-export async function measureLibrary(report: Report, { sizes, rounds }: Plan): Promise<void> {
+export const boardLibrary: Measure = async (report, options) => {
+  const { sizes, rounds } = planOf(options);
   for (const cards of sizes) {
     const skipping = await startFounder(cards, 'snapshot');
     await measureNewcomer(report, skipping, { warmUps: warmUpRounds, rounds });
@@ -157,4 +158,4 @@ export async function measureLibrary(report: Report, { sizes, rounds }: Plan): P
     await measureNewcomer(report, replaying, { warmUps: 0, rounds: Math.min(rounds, 3) });
     replaying.child.kill();
   }
-}
+};

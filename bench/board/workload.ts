@@ -1,26 +1,31 @@
 /** The starter's state machine, and the cards and changes that all parts of the benchmark use. */
 import type { Group } from '../../src/group/group.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
+import type { MeasureOptions } from '../measure.ts';
 
-export interface Plan {
+interface Plan {
   /** The numbers of cards. */
   readonly sizes: readonly number[];
   readonly rounds: number;
 }
 
-export type ColumnId = 'todo' | 'doing' | 'done';
+export function planOf({ isSmallest, sizes, rounds = 5 }: MeasureOptions): Plan {
+  return { rounds, sizes: sizes ?? (isSmallest ? [2, 4] : [50, 500, 5000]) };
+}
 
-export interface Card {
+type ColumnId = 'todo' | 'doing' | 'done';
+
+interface Card {
   readonly id: string;
   readonly text: string;
 }
 
 // The starter has its own compiler options, so its types cannot be imported. Its schema checks these at run time.
-export interface Board {
+interface Board {
   readonly columns: Readonly<Record<ColumnId, readonly Card[]>>;
 }
 
-export type Addition = Card & { readonly op: 'add'; readonly to: ColumnId; readonly before: null };
+type Addition = Card & { readonly op: 'add'; readonly to: ColumnId; readonly before: null };
 
 export type Command =
   | Addition

@@ -40,11 +40,8 @@ const expected: Readonly<Record<string, readonly string[]>> = {
   startup: ['startup.{plain,signed}/floor'],
   state: ['state{,.chromium}.object.{100,1000,10000,1000.grown}/floor', 'state{,.chromium}.table.{100,1000,10000}'],
   optimistic: ['optimistic.{1,10,100}/floor'],
-  board: [
-    'board.{2,4}.{newcomer.log/floor,newcomer.snapshot/floor,optimistic-read,offline-change/floor}',
-    `board.2.page.${boardActions}`,
-    `board.4.page.${boardActions}/floor`,
-  ],
+  'board library': ['board.{2,4}.{newcomer.log/floor,newcomer.snapshot/floor,optimistic-read,offline-change/floor}'],
+  'board page': [`board.2.page.${boardActions}`, `board.4.page.${boardActions}/floor`],
   snapshots: ['snapshot.{taken,restored}.1'],
   throughput: ['throughput.{object,bytes}/floor'],
   digests: ['digests.1000/floor'],

@@ -7,9 +7,9 @@ import type { Plugin } from 'vite';
 import { middleOf } from '../../scripts/shared/figures.ts';
 import { flotilla } from '../../src/vite/index.ts';
 import { launch, servePages } from '../browsers.ts';
-import type { Report } from '../measure.ts';
+import type { Measure, Report } from '../measure.ts';
 import { step, temporaryFolder, wait } from '../watchdog.ts';
-import { additionsOf, type BoardGroup, cardOf, type Command, editsOf, type Plan } from './workload.ts';
+import { additionsOf, type BoardGroup, cardOf, type Command, editsOf, planOf } from './workload.ts';
 
 /** Defined by `watched-pages.ts`. The last one is the open board. */
 declare const openedGroups: readonly BoardGroup[];
@@ -17,7 +17,7 @@ declare const openedGroups: readonly BoardGroup[];
 /** The time after a frame in which observers and timers do the rest of an action's work. */
 const settleMs = 100;
 /** Cheap actions are repeated more often, because their times vary more. */
-const cheapRepeats = 3;
+const cheapRepeats = 2;
 
 const asStarter: Plugin = {
   name: 'starter',
@@ -182,7 +182,8 @@ async function measure(report: Report, boards: readonly OpenBoard[], turns: numb
   }
 }
 
-export async function measurePages(report: Report, { sizes, rounds }: Plan): Promise<void> {
+export const boardPage: Measure = async (report, options) => {
+  const { sizes, rounds } = planOf(options);
   const server = flotilla({ url: '/signaling', iceServers: [], store: { directory: temporaryFolder() } });
   const url = await servePages('examples/board', [asStarter, server]);
   const boards: OpenBoard[] = [];
@@ -200,4 +201,4 @@ export async function measurePages(report: Report, { sizes, rounds }: Plan): Pro
 
   for (const board of boards) await stopSaving(board);
   await measure(report, boards, rounds, { 'offline-change': offlineChange });
-}
+};
