@@ -27,6 +27,18 @@ const asStarter: Plugin = {
   }),
 };
 
+/**
+ * Makes all calls of `abort()` share one error. While a debugger such as Playwright is attached, Chromium records a
+ * detailed stack for each new one, which makes the call over 20 times as slow. dnd-kit makes one for each card.
+ */
+const shareAbortError = `{
+  const { abort } = AbortController.prototype;
+  const aborted = AbortSignal.abort().reason;
+  AbortController.prototype.abort = function (reason = aborted) {
+    abort.call(this, reason);
+  };
+}`;
+
 interface OpenBoard {
   readonly cards: number;
   /** The measured page. */
@@ -79,6 +91,7 @@ async function createBoard(url: string, cards: number): Promise<OpenBoard> {
   const page = await (await launch()).newPage();
   const other = await (await launch()).newPage();
   step(`a page to add ${cards} cards`);
+  await page.addInitScript({ content: shareAbortError });
   await page.goto(url, { timeout: 0 });
   await click(page, '.list .primary');
   await untilCards(page, 0);
