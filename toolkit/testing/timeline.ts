@@ -1,0 +1,39 @@
+/** Records what happens to a cluster during a test, for the report that `flotilla/playwright` writes on a failure. */
+import { realNow } from './real-timers.ts';
+
+export interface TimelineEvent {
+  /** In milliseconds since the Unix epoch, on the real clock. */
+  readonly at: number;
+  /** `action`: a step of a simulated user. `result`: how an action or a command ended. */
+  readonly kind: 'action' | 'command' | 'result' | 'fault' | 'leader';
+  /** The member's name; null if the event concerns no single member. */
+  readonly member: string | null;
+  /** Plain text, which may come from users. */
+  readonly text: string;
+}
+
+const maxEvents = 5000;
+const maxTextLength = 1000;
+
+/** The most recent events of one cluster. */
+export class Timeline {
+  /** In the order in which they were recorded. */
+  readonly events: TimelineEvent[] = [];
+  /** The number of oldest events that were dropped. */
+  dropped = 0;
+
+  /** Adds an event that happens now. */
+  record(kind: TimelineEvent['kind'], member: string | null, text: string): void {
+    const kept = text.length > maxTextLength ? `${text.slice(0, maxTextLength)}…` : text;
+    this.events.push({ at: performance.timeOrigin + realNow(), kind, member, text: kept });
+    if (this.events.length > maxEvents) this.dropped += this.events.splice(0, maxEvents / 10).length;
+  }
+}
+
+const timelines = new WeakMap<object, Timeline>();
+
+export function timelineOf(cluster: object): Timeline {
+  const timeline = timelines.get(cluster) ?? new Timeline();
+  timelines.set(cluster, timeline);
+  return timeline;
+}
