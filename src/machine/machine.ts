@@ -314,9 +314,14 @@ export const validateMachine: Validator = validator('the result of defineMachine
 /** The fields of `ApplyContext` that come from a command's log entry: all except `version` and `random`. */
 export type LogPosition = Omit<ApplyContext, 'version' | 'random'>;
 
+/** Returns the seed of `context.random` for the command at this log index and term. */
+export function randomSeedAt(index: Index, term: Term): number {
+  return index ^ Math.imul(term, 0x9e3779b9);
+}
+
 /** Returns the deterministic random number generator for the command at this log index and term. */
 export function randomAt(index: Index, term: Term): Random {
-  return seededRandom(index ^ Math.imul(term, 0x9e3779b9));
+  return seededRandom(randomSeedAt(index, term));
 }
 
 /** The `ApplyContext` of a committed command. `random` is created lazily, because most commands do not use it. */

@@ -2,7 +2,7 @@
  * Compares states and results by content, for the convergence check and the chaos checker. The rules are those of
  * Node's `isDeepStrictEqual`, except that tables are compared by their rows.
  */
-import { isDeepStrictEqual } from 'node:util';
+import { inspect, type InspectOptions, isDeepStrictEqual } from 'node:util';
 import { isTable, type Table } from '../../src/encoding/immutable-sorted-map.ts';
 
 /** Stands for a field, element or row that only the other value has. */
@@ -15,6 +15,12 @@ export interface Difference {
   readonly other: unknown;
 }
 
+/** Makes `inspect` print all of a value. */
+export const unabridged: InspectOptions = { depth: Infinity, maxArrayLength: Infinity, maxStringLength: Infinity };
+
+const maxValueLength = 200;
+const maxListed = 6;
+
 type Rows = Table<unknown, unknown> | ReadonlyMap<unknown, unknown>;
 
 /** Returns whether two values have the same content. */
@@ -24,23 +30,61 @@ export function haveSameContent(one: unknown, other: unknown): boolean {
 
 /** Returns the first place at which two values differ, or null if they have the same content. */
 export function firstDifference(one: unknown, other: unknown): Difference | null {
+  return differences(one, other, 1)[0] ?? null;
+}
+
+/** Returns the first `limit` places at which two values differ. */
+export function differences(one: unknown, other: unknown, limit: number): readonly Difference[] {
+  const found: Difference[] = [];
   // The state of a byte machine can be any object, also a circular one.
   const visited = new Map<object, Set<object>>();
-  const compare = (pair: Difference): Difference | null => {
-    if (Object.is(pair.one, pair.other)) return null;
-    if (!isObject(pair.one) || !isObject(pair.other)) return pair;
+  const compare = (pair: Difference): void => {
+    if (Object.is(pair.one, pair.other)) return;
+    if (!isObject(pair.one) || !isObject(pair.other)) {
+      found.push(pair);
+      return;
+    }
     const partners = visited.get(pair.one) ?? new Set();
-    if (partners.has(pair.other)) return null;
+    if (partners.has(pair.other)) return;
     visited.set(pair.one, partners.add(pair.other));
     const parts = partsOf(pair.one, pair.other, pair.path);
-    if (parts === null) return isDeepStrictEqual(pair.one, pair.other) ? null : pair;
-    for (const part of parts) {
-      const found = compare(part);
-      if (found !== null) return found;
+    if (parts === null && !isDeepStrictEqual(pair.one, pair.other)) found.push(pair);
+    for (const part of parts ?? []) {
+      compare(part);
+      if (found.length >= limit) return;
     }
-    return null;
   };
-  return compare({ path: '', one, other });
+  compare({ path: '', one, other });
+  return found;
+}
+
+/** Formats both sides of a difference. Of long values, it shows the part around the first differing character. */
+export function formatSides({ one, other }: Difference): readonly [one: string, other: string] {
+  const oneText = formatValue(one);
+  const otherText = formatValue(other);
+  let common = 0;
+  while (common < oneText.length && oneText[common] === otherText[common]) common++;
+  const start = common < maxValueLength / 2 ? 0 : common - maxValueLength / 4;
+  const excerpt = (text: string): string => {
+    if (text.length <= maxValueLength) return text;
+    const end = start + maxValueLength;
+    return `${start > 0 ? '…' : ''}${text.slice(start, end)}${end < text.length ? '…' : ''}`;
+  };
+  return [excerpt(oneText), excerpt(otherText)];
+}
+
+function formatValue(value: unknown): string {
+  return value === missing ? '(missing)' : inspect(value, { ...unabridged, breakLength: Infinity, compact: true });
+}
+
+/**
+ * Returns an indented line for each of the first few places at which two values differ.
+ * @param name the name of the values, such as `state`
+ */
+export function listDifferences(name: string, one: unknown, other: unknown, separator: string): readonly string[] {
+  const found = differences(one, other, maxListed + 1);
+  const lines = found.slice(0, maxListed).map((pair) => `  ${name}${pair.path}: ${formatSides(pair).join(separator)}`);
+  return found.length > maxListed ? [...lines, '  and more'] : lines;
 }
 
 function isObject(value: unknown): value is object {

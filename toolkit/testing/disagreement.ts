@@ -1,8 +1,7 @@
 /** For `Cluster.untilConverged`: decides when members will never agree, and explains why they differ. */
-import { inspect } from 'node:util';
 import type { RaftError } from '../../src/errors.ts';
 import type { GroupStatus } from '../../src/group/status.ts';
-import { type Difference, firstDifference, missing } from './difference.ts';
+import { type Difference, firstDifference, formatSides } from './difference.ts';
 
 /** One member at the end of a failed wait. */
 export interface MemberReport {
@@ -16,8 +15,6 @@ export type Halt = Pick<RaftError, 'code' | 'message'>;
 
 /** How long a member must stay halted before a wait fails, in milliseconds. The application may reload it meanwhile. */
 export const reloadGraceMs = 2000;
-
-const maxValueLength = 200;
 
 /** Returns why a member no longer applies commands, or null if it does. */
 export function haltOf({ member }: GroupStatus): Halt | null {
@@ -75,10 +72,11 @@ function explainDifference(members: readonly MemberReport[]): string {
     const difference = firstDifference(one.state, other.state);
     if (difference === null) continue;
     const isSameIndex = stateIndexOf(one) === stateIndexOf(other);
+    const [oneText, otherText] = formatSides(difference);
     return [
       `The first difference is at state${difference.path}:`,
-      `  ${one.name} after entry ${stateIndexOf(one)}: ${formatValue(difference.one)}`,
-      `  ${other.name} after entry ${stateIndexOf(other)}: ${formatValue(difference.other)}`,
+      `  ${one.name} after entry ${stateIndexOf(one)}: ${oneText}`,
+      `  ${other.name} after entry ${stateIndexOf(other)}: ${otherText}`,
       ...(isSameIndex
         ? []
         : ['A halted member keeps its last state, so later commands may have caused this difference.']),
@@ -86,12 +84,6 @@ function explainDifference(members: readonly MemberReport[]): string {
     ].join('\n');
   }
   return '';
-}
-
-function formatValue(value: unknown): string {
-  if (value === missing) return '(missing)';
-  const text = inspect(value, { breakLength: Infinity });
-  return text.length > maxValueLength ? `${text.slice(0, maxValueLength)}…` : text;
 }
 
 function likelyCause(one: MemberReport, other: MemberReport, difference: Difference): string {

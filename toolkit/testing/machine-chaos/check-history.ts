@@ -5,7 +5,9 @@
  */
 import { integerInRange, object, orInvalid, validateObject, validator } from '../../../src/arguments.ts';
 import { validateMachine } from '../../../src/machine/machine.ts';
-import { describeCall, describeCommand, describeOutcome, explainMisfit } from './findings.ts';
+import { listDifferences } from '../difference.ts';
+import { withEvidence } from '../evidence.ts';
+import { contrastOutcomes, describeCall, describeCommand, describeOutcome, explainMisfit } from './findings.ts';
 import type { LoggedCommand, MachineHistory } from './machine-history.ts';
 import { hasAnswer, isExpected, isProposalOf, placeCalls, type Placement } from './placement.ts';
 import { firstNondeterministic, type Replay, replay, type Step } from './replay.ts';
@@ -47,16 +49,33 @@ export function checkMachineHistory<State, Command, Result>(
     const placement = placeCalls(read.calls, replayed.steps);
     const [verdict, cause] = judge(read, replayed, placement);
     const explanation = `${headings[verdict]} (seed ${read.seed}): ${cause}`;
-    return { verdict, explanation, leftOut: omissions(read, replayed, placement) };
+    const result = { verdict, explanation, leftOut: omissions(read, replayed, placement) };
+    if (verdict === 'linearizable') return result;
+    const { seed, start, log, calls } = read;
+    // Each read holds a whole state, so only the call that has no place is complete.
+    const outline = calls.map((call) => (call.kind === 'read' ? describeCall(call) : call));
+    return withEvidence(result, 'history.txt', {
+      explanation,
+      call: placement.misfit,
+      seed,
+      start,
+      log,
+      calls: outline,
+    });
   }, 'the history cannot be checked: ');
 }
 
 function judge(history: AnyHistory, replayed: Replay, placement: Placement): [MachineVerdict['verdict'], string] {
   const { steps } = replayed;
-  const unstable = firstNondeterministic(history, replayed)?.applied;
-  if (unstable) {
+  const [first, second] = firstNondeterministic(history, replayed) ?? [];
+  if (first?.applied) {
     const remedy = 'Use `context.time` and `context.random` instead of `Date` and `Math.random`';
-    return ['inconclusive', `the reducer is not deterministic for ${describeCommand(unstable.logged)}. ${remedy}`];
+    const lines = [
+      `the reducer is not deterministic for ${describeCommand(first.applied.logged)}. ${remedy}`,
+      ...listDifferences('state', first.state, second?.state, ', and then '),
+      ...listDifferences('outcome', first.applied.expected, second?.applied?.expected, ', and then '),
+    ];
+    return ['inconclusive', lines.join('\n')];
   }
   const { misfit } = placement;
   const violation = repeatedProposal(steps) ?? wrongEntry(steps) ?? (misfit && explainMisfit(misfit, steps, placement));
@@ -91,7 +110,8 @@ function wrongEntry(steps: readonly Step[]): string | undefined {
     return (
       `for ${describeCommand(logged)} a member computed ${describeOutcome(outcome)}, but the reducer gives ` +
       `${describeOutcome(expected)}. A command was applied twice or skipped, or the member's reducer behaves ` +
-      'differently: it is other code, or depends on the locale or the time zone'
+      'differently: it is other code, or depends on the locale or the time zone' +
+      contrastOutcomes(outcome, expected)
     );
   }
   return undefined;

@@ -22,7 +22,7 @@ import { withShiftedDate } from '../../../src/nondeterminism.ts';
 import type { LoggedCommand, MachineHistory } from './machine-history.ts';
 
 /** The result of `defineMachine`, with the members that its public type omits. */
-interface Reducer extends ReducerMachine<unknown, unknown, unknown> {
+export interface Reducer extends ReducerMachine<unknown, unknown, unknown> {
   readonly may: May<unknown, unknown> | undefined;
   dueIn(state: unknown, version: number): Due<Uint8Array> | null;
 }
@@ -76,14 +76,15 @@ export function replay({ machine, start, log }: MachineHistory<unknown, unknown,
       continue;
     }
     const isUnscheduled = logged.isDue === true && !isScheduled(reducer, state, logged);
-    const { state: next, expected } = apply(reducer, state, logged, contextUsed);
+    const { state: next, expected } = applyLogged(reducer, state, logged, contextUsed);
     state = next;
     steps.push({ index: logged.index, state, applied: { logged, expected, isUnscheduled } });
   }
   return { steps, contextUsed };
 }
 
-function apply(
+/** Applies a logged command with its context. Adds the fields that the reducer reads to `contextUsed`. */
+export function applyLogged(
   reducer: Reducer,
   state: unknown,
   logged: LoggedCommand<unknown, unknown>,
@@ -119,7 +120,8 @@ function rejectionFor(cause: unknown): Expected {
   return { kind: 'rejected', code: isForbidden === true ? 'NOT_ALLOWED' : 'REJECTED', text };
 }
 
-function isScheduled(reducer: Reducer, state: unknown, logged: LoggedCommand<unknown, unknown>): boolean {
+/** Returns whether `due` asks for this command in this state, at the command's time. */
+export function isScheduled(reducer: Reducer, state: unknown, logged: LoggedCommand<unknown, unknown>): boolean {
   try {
     const due = reducer.dueIn(state, logged.version);
     return due !== null && due.at <= logged.time && differenceOf(reducer.decode(due.command), logged.command) === null;
@@ -128,12 +130,13 @@ function isScheduled(reducer: Reducer, state: unknown, logged: LoggedCommand<unk
   }
 }
 
-/** Replays the log again with a shifted `Date`, and returns the first step that differs. */
+/** Replays the log again with a shifted `Date`, and returns both versions of the first step that differs. */
 export function firstNondeterministic(
   history: MachineHistory<unknown, unknown, unknown>,
   { steps }: Replay,
-): Step | undefined {
+): readonly (Step | undefined)[] | null {
   const again = withShiftedDate(() => replay(history).steps);
   const effectOf = (step?: Step): unknown => [step?.state, step?.applied?.expected];
-  return steps.find((step, i) => differenceOf(effectOf(step), effectOf(again[i])) !== null);
+  const position = steps.findIndex((step, i) => differenceOf(effectOf(step), effectOf(again[i])) !== null);
+  return position === -1 ? null : [steps[position], again[position]];
 }
