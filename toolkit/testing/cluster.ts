@@ -11,6 +11,7 @@ import type { CommandOptions } from '../../src/group/proposing.ts';
 import type { GroupStatus } from '../../src/group/status.ts';
 import { isLogOnly } from '../../src/machine/log-command.ts';
 import { defaultVoterPolicy, type VoterPolicy } from '../../src/member/member-options.ts';
+import { BusyAgreement } from './busy-agreement.ts';
 import { haveSameContent } from './difference.ts';
 import {
   describePhase,
@@ -108,6 +109,11 @@ export interface WaitOptions {
   readonly timeoutMs?: number | undefined;
   /** Keeps `untilConverged` from waiting for voters, which would change what a seed of `runChaos` does. @internal */
   readonly ignoresVoters?: boolean;
+  /**
+   * Lets `untilConverged` accept members that keep committing. Returns how long it first waits for an instant without
+   * commands in flight. @internal
+   */
+  readonly quietWaitMs?: () => number;
 }
 
 /** Removes a fault. */
@@ -417,8 +423,11 @@ export abstract class Cluster<
    * @throws Error on timeout, or once a member has halted permanently. It names the first difference in the states.
    */
   async untilConverged(options: WaitOptions = {}): Promise<void> {
-    const { timeoutMs = this.timeoutMs } = options;
+    const { timeoutMs = this.timeoutMs, quietWaitMs } = options;
     const among = this.#awake;
+    const viewOf = (member: Member): Promise<AppliedState<State>> => this.appliedStateOf(member);
+    const busy =
+      quietWaitMs && new BusyAgreement({ members: among, viewOf, now: () => this.monotonicMs(), quietWaitMs });
     const end = this.monotonicMs() + timeoutMs;
     const wait = { isHopeless: false, isChangeDue: false, hopefulAt: this.monotonicMs() };
     const hasEnded = await this.poll(async () => {
@@ -426,6 +435,7 @@ export abstract class Cluster<
       wait.isChangeDue =
         statuses !== null && (statuses.some(isVoterChangeDue) || this.#hasUnnoticedDeparture(statuses));
       if (statuses !== null && (await this.#agree(among, statuses))) return true;
+      if (statuses !== null && busy && (await busy.holds(statuses))) return true;
       if (lastingHalts(statuses ?? []).every((halt) => this.mayBeReloaded(halt))) wait.hopefulAt = this.monotonicMs();
       wait.isHopeless = this.monotonicMs() - wait.hopefulAt > reloadGraceMs;
       return wait.isHopeless;

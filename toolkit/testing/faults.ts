@@ -1,5 +1,6 @@
 /** The named faults that `runScenario` and `playNemesis` can inject into any cluster. */
 import type { Random } from '../../src/core/random.ts';
+import { quietWaitsMs } from './busy-agreement.ts';
 import { aCluster } from './cluster-arguments.ts';
 import type { RegisterCluster } from './cluster-clients.ts';
 
@@ -121,10 +122,15 @@ async function each<Item>(items: readonly Item[], action: (item: Item) => Promis
 
 /**
  * Undoes all faults, reopens closed members, reloads stopped ones, and waits until the members have a leader and have
- * converged.
+ * converged. If they keep committing, it reads through each of them instead.
  */
 export async function restore(cluster: RegisterCluster): Promise<void> {
   aCluster(cluster, 'cluster');
+  await recover(cluster, () => quietWaitsMs.clients);
+}
+
+/** Like `restore`, with the `quietWaitMs` of `untilConverged`. */
+export async function recover(cluster: RegisterCluster, quietWaitMs: () => number): Promise<void> {
   await cluster.heal();
   for (const member of cluster.members) {
     if (!member.isOpen) await member.reopen();
@@ -132,5 +138,5 @@ export async function restore(cluster: RegisterCluster): Promise<void> {
     else if ((await member.status()).stopped !== null) await member.reload();
   }
   await cluster.untilLeader();
-  await cluster.untilConverged({ ignoresVoters: true });
+  await cluster.untilConverged({ ignoresVoters: true, quietWaitMs });
 }

@@ -1,12 +1,12 @@
 /** Leader changes that the nemesis injects by default. Their timing reaches cases that random faults rarely reach. */
 import type { Pace } from './cluster-clients.ts';
-import { type ClusterFault, clusterFaults, restore, type Scene, votingMember } from './faults.ts';
+import { type ClusterFault, clusterFaults, type Scene, votingMember } from './faults.ts';
 
 interface LeaderChange {
   /** The fault that the report lists. */
   readonly fault: ClusterFault;
-  /** Injects the fault, and then restores the cluster. */
-  readonly play: (scene: Scene, pace: Pace) => Promise<void>;
+  /** Injects the fault, and then calls `restore`. */
+  readonly play: (scene: Scene, pace: Pace, restore: () => Promise<void>) => Promise<void>;
 }
 
 /** How long a replaced leader can take to step down, in milliseconds. */
@@ -19,23 +19,27 @@ const slowWritingMs = 1_000;
 const failoverMs = 2_500;
 
 /** Transfers leadership from a leader that cannot learn of its successor, so it gets reads while that one commits. */
-async function overlapLeaders(scene: Scene, pace: Pace): Promise<void> {
+async function overlapLeaders(scene: Scene, pace: Pace, restore: () => Promise<void>): Promise<void> {
   const successor = await votingMember(scene.others);
   await clusterFaults['leader hears no one'](scene);
   // The call may time out because of the fault.
   const transfer = scene.leader.transferLeadership(successor).catch(() => undefined);
   await pace.pause(overlapMs);
-  await restore(scene.cluster);
+  await restore();
   await transfer;
 }
 
 /** Isolates a leader whose commands are replicated but unacknowledged, so that they are resent to its successor. */
-async function interruptCommands({ cluster, leader, others }: Scene, pace: Pace): Promise<void> {
+async function interruptCommands(
+  { cluster, leader, others }: Scene,
+  pace: Pace,
+  restore: () => Promise<void>,
+): Promise<void> {
   for (const member of others) await cluster.slow(leader, member, latencyMs);
   await pace.pause(slowWritingMs);
   await cluster.isolate(leader);
   await pace.pause(failoverMs);
-  await restore(cluster);
+  await restore();
 }
 
 export const leaderChanges: readonly LeaderChange[] = [

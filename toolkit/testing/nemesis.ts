@@ -12,9 +12,10 @@ import {
   integerInRange,
 } from '../../src/arguments.ts';
 import { seededRandom } from '../../src/core/random.ts';
+import { quietWaitsMs } from './busy-agreement.ts';
 import { aPace, type Pace, realTime, type RegisterCluster } from './cluster-clients.ts';
 import { aCluster } from './cluster-arguments.ts';
-import { type ClusterFault, clusterFaults, restore, sceneOf } from './faults.ts';
+import { type ClusterFault, clusterFaults, recover, sceneOf } from './faults.ts';
 import { leaderChanges } from './leader-changes.ts';
 import { type ClusterActivity, clusterActivities } from './scenarios.ts';
 
@@ -66,6 +67,23 @@ const fullCycleMs = 20_000;
  */
 export async function playNemesis(cluster: RegisterCluster, options: NemesisOptions): Promise<readonly ClusterFault[]> {
   aCluster(cluster, 'cluster');
+  return injectFaults(cluster, options, { quietWaitMs: () => quietWaitsMs.clients, hasFailed: () => false });
+}
+
+/** What the nemesis needs to know about the work that runs beside it. */
+export interface Workload {
+  /** See `WaitOptions.quietWaitMs`. */
+  readonly quietWaitMs: () => number;
+  /** Once it returns true, no further fault starts. */
+  readonly hasFailed: () => boolean;
+}
+
+/** The loop of `playNemesis`. */
+export async function injectFaults(
+  cluster: RegisterCluster,
+  options: NemesisOptions,
+  workload: Workload,
+): Promise<readonly ClusterFault[]> {
   const {
     seed = Date.now() % 1_000_000,
     durationMs,
@@ -80,12 +98,13 @@ export async function playNemesis(cluster: RegisterCluster, options: NemesisOpti
   // Drawing the start from `random` would change the faults of a run with `faults`.
   const start = durationMs < fullCycleMs ? seededRandom(seed, 0, 1).below(cycleLength) : 0;
   const end = pace.now() + durationMs;
-  while (pace.now() < end) {
+  const restore = (): Promise<void> => recover(cluster, workload.quietWaitMs);
+  while (pace.now() < end && !workload.hasFailed()) {
     const scene = await sceneOf(cluster, random);
     const change = leaderChanges[(start + played.length) % cycleLength];
     if (chosen === undefined && change !== undefined && scene.others.some(({ isAwake }) => isAwake)) {
       played.push(change.fault);
-      await change.play(scene, pace);
+      await change.play(scene, pace, restore);
       continue;
     }
     const fault = faults[random.below(faults.length)];
@@ -97,7 +116,7 @@ export async function playNemesis(cluster: RegisterCluster, options: NemesisOpti
     await clusterFaults[fault](scene);
     await pace.pause(500 + random.below(longestPauseMs));
     // Restore before the next fault: overlapping faults would often leave no quorum, and so nothing to observe.
-    await restore(cluster);
+    await restore();
     await active;
   }
   return played;

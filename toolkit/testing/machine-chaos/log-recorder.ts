@@ -3,6 +3,7 @@ import { invalid } from '../../../src/arguments.ts';
 import type { Index } from '../../../src/core/types.ts';
 import { RaftError } from '../../../src/errors.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
+import { quietWaitsMs } from '../busy-agreement.ts';
 import type { Cluster, ClusterMember } from '../cluster.ts';
 import type { LogExcerpt } from './log-excerpt.ts';
 import type { MachineHistory } from './machine-history.ts';
@@ -39,7 +40,7 @@ export class LogRecorder<State, Command, Result> {
     cluster: Cluster<State, Command, Result>,
     machine: MachineDefinition<State, Command, Result>,
   ): Promise<LogRecorder<State, Command, Result>> {
-    await cluster.untilConverged({ ignoresVoters: true });
+    await cluster.untilConverged({ ignoresVoters: true, quietWaitMs: () => quietWaitsMs.application });
     let start: MachineHistory<State, Command, Result>['start'] | null = null;
     for (const member of cluster.members.filter(({ isAwake }) => isAwake)) {
       const excerpt = await sourceOf(member).logExcerpt(null);
