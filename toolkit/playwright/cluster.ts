@@ -14,6 +14,7 @@ import {
   type Undo,
 } from '../testing/cluster.ts';
 import type { LinkFaults } from '../testing/faulty-link.ts';
+import { Interruptions } from '../testing/interruptions.ts';
 import { voterOptionValidators } from '../testing/voter-options.ts';
 import type { BrowserProfile } from './browser.ts';
 import { beforeDeadline, pageTimeoutMs } from './deadline.ts';
@@ -150,6 +151,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
 
   protected override newMember(name: string): Member<State, Command, Result> {
     const { enter = () => Promise.resolve(), group: selector = {}, machine } = this.#options;
+    const interruptions = new Interruptions();
     const member: Member<State, Command, Result> = new TabMember({
       name,
       browser: () => this.#profileOf(member).open(),
@@ -170,7 +172,8 @@ export class TabCluster<State, Command, Result> extends Cluster<
       warn: (message) => this.#surroundings.warn?.(message),
       timeoutMs: () => this.timeoutMs,
       enter,
-      strike: (what, act) => this.step(what, act),
+      interruptions,
+      strike: (what, act) => interruptions.during(() => this.step(what, act)),
       inflict: (what, begin) => this.inflict(what, begin),
       disconnect: () => this.disconnect(member),
     });

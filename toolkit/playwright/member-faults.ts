@@ -98,9 +98,12 @@ export class MemberFaults {
     const { page, session } = this.#page.opened;
     const { windowId, bounds } = await session.send('Browser.getWindowForTarget');
     const { windowState = 'normal' } = bounds;
+    // A hidden page draws no frames, which Playwright's actions wait for.
+    const resume = this.#init.interruptions.begin();
     await session.send('Browser.setWindowBounds', { windowId, bounds: { windowState: 'minimized' } });
     return async () => {
       if (this.#page.isPage(page)) await session.send('Browser.setWindowBounds', { windowId, bounds: { windowState } });
+      resume();
     };
   }
 

@@ -7,6 +7,7 @@ import type { CommandOptions } from '../../src/group/proposing.ts';
 import type { GroupStatus } from '../../src/group/status.ts';
 import type { HostId } from '../../src/ids.ts';
 import type { AppliedState, ClusterMember, Fault } from '../testing/cluster.ts';
+import type { Interruptions } from '../testing/interruptions.ts';
 import { callGroup } from './agent.ts';
 import { beforeDeadline, pageTimeoutMs } from './deadline.ts';
 import { MemberFaults } from './member-faults.ts';
@@ -167,6 +168,11 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
 
   metrics(): Promise<GroupMetrics> {
     return this.#call(0, 'metrics');
+  }
+
+  /** For `runChaos`. @internal */
+  get interruptions(): Interruptions {
+    return this.#init.interruptions;
   }
 
   /** For `runChaos`. @internal */

@@ -10,6 +10,8 @@ export { type Pace, realTime, type RegisterCluster, startClients } from './clust
 export { registers } from '../simulation/clients/register-machine.ts';
 export { type ClusterFault, clusterFaults, restore } from './faults.ts';
 export { type ChaosReport, runChaos } from './chaos.ts';
+export type { ActionChaosOptions, ActionChaosReport } from './machine-chaos/action-chaos.ts';
+export type { ActionSource } from './machine-chaos/actors.ts';
 export { checkMachineHistory, type MachineVerdict } from './machine-chaos/check-history.ts';
 export type { MachineChaosOptions, MachineChaosReport } from './machine-chaos/machine-chaos.ts';
 export type { CommandSource } from './machine-chaos/machine-clients.ts';

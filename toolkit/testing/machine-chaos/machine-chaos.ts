@@ -1,11 +1,13 @@
 /** `runChaos` with an application's machine: runs its commands under random faults, and records the history. */
-import { callOptions, validateFunction } from '../../../src/arguments.ts';
+import { callOptions, validateFunction, type Validators } from '../../../src/arguments.ts';
 import { type MachineDefinition, validateMachine } from '../../../src/machine/machine.ts';
+import { quietWaitsMs } from '../busy-agreement.ts';
 import type { Cluster } from '../cluster.ts';
 import { aCluster } from '../cluster-arguments.ts';
 import { type Pace, realTime, type RegisterCluster } from '../cluster-clients.ts';
 import type { ClusterFault } from '../faults.ts';
-import { type NemesisOptions, nemesisValidators, playNemesis } from '../nemesis.ts';
+import { injectFaults, type NemesisOptions, nemesisValidators, type Workload } from '../nemesis.ts';
+import type { Actors } from './actors.ts';
 import { checkInvariant } from './invariant.ts';
 import { LogRecorder } from './log-recorder.ts';
 import { type CommandSource, MachineClients } from './machine-clients.ts';
@@ -40,18 +42,42 @@ export interface MachineChaosReport<State, Command, Result> {
   readonly history: MachineHistory<State, Command, Result>;
 }
 
-const readOptions = callOptions<MachineChaosOptions<unknown, unknown, unknown>>(
-  { ...nemesisValidators, machine: validateMachine, command: validateFunction, invariant: validateFunction },
-  'machine',
-  'command',
-  'durationMs',
-);
+export const machineChaosValidators: Validators<MachineChaosOptions<unknown, unknown, unknown>> = {
+  ...nemesisValidators,
+  machine: validateMachine,
+  command: validateFunction,
+  invariant: validateFunction,
+};
 
-export async function runMachineChaos<State, Command, Result>(
-  cluster: Cluster<State, Command, Result>,
-  given: MachineChaosOptions<State, Command, Result>,
-): Promise<MachineChaosReport<State, Command, Result>> {
+const readOptions = callOptions(machineChaosValidators, 'machine', 'command', 'durationMs');
+
+type AnyOptions = MachineChaosOptions<unknown, unknown, unknown>;
+type AnyReport = MachineChaosReport<unknown, unknown, unknown>;
+
+/** What differs between the runs with and without `act`. */
+interface Variant<Report> {
+  readonly actors: Actors | null;
+  /** Makes the last checks, and returns the result of `runChaos`. */
+  conclude(report: AnyReport): Report;
+}
+
+export async function runMachineChaos(
+  cluster: Cluster<unknown, unknown, unknown>,
+  given: AnyOptions,
+): Promise<AnyReport> {
   aCluster(cluster, 'cluster');
+  return runWorkload(cluster, readOptions(given), () => ({ actors: null, conclude: (report) => report }));
+}
+
+/**
+ * Runs the clients and the nemesis, and checks the invariant.
+ * @param begin called once the log is being recorded
+ */
+export async function runWorkload<Report>(
+  cluster: Cluster<unknown, unknown, unknown>,
+  given: Omit<AnyOptions, 'command'> & Partial<Pick<AnyOptions, 'command'>>,
+  begin: (run: Required<Pick<AnyOptions, 'seed' | 'pace' | 'print'>>) => Variant<Report>,
+): Promise<Report> {
   const {
     machine,
     command,
@@ -61,27 +87,36 @@ export async function runMachineChaos<State, Command, Result>(
     // oxlint-disable-next-line no-console -- a test that times out reports nothing else
     print = console.log,
     ...options
-  } = readOptions(given);
+  } = given;
   asReducer(machine);
   const recorder = await LogRecorder.open(cluster, machine);
   const clients = new MachineClients({ cluster, machine, command, recorder, seed, pace });
+  const variant = begin({ seed, pace, print });
+  const { actors } = variant;
+  const workload: Workload = {
+    quietWaitMs: () => quietWaitsMs[actors !== null || clients.isApplicationWriting ? 'application' : 'clients'],
+    hasFailed: () => actors !== null && actors.failure !== null,
+  };
   try {
     // The nemesis proposes no commands, so the type of the machine does not matter to it.
-    const faults = await playNemesis(cluster as unknown as RegisterCluster, { ...options, seed, pace, print });
+    const faults = await injectFaults(cluster as RegisterCluster, { ...options, seed, pace, print }, workload);
+    await actors?.finish();
     await clients.stop();
-    await cluster.untilConverged();
+    await cluster.untilConverged({ quietWaitMs: () => quietWaitsMs.application });
     await clients.readEverywhere();
     const { calls } = clients;
-    checkProvesSomething(faults, calls);
+    if (faults.length === 0) throw new Error('the run proves nothing, because no fault was injected');
+    if (command !== undefined) checkSomeApplied(calls);
     const history = { machine, seed, start: recorder.start, log: recorder.log, calls };
     if (invariant !== undefined) checkInvariant(history, invariant);
-    return { faults, operations: calls.filter(hasAnswer).length, history };
+    return variant.conclude({ faults, operations: calls.filter(hasAnswer).length, history });
   } catch (cause) {
     // Do not await the clients: a fault that is still active may block their last calls.
     clients.stop().catch(() => undefined);
-    throw new Error(`runChaos failed (seed ${seed}): ${cause instanceof Error ? cause.message : String(cause)}`, {
-      cause,
-    });
+    actors?.abandon();
+    const reasons = [cause instanceof Error ? cause.message : String(cause)];
+    if (actors?.failure && actors.failure !== cause) reasons.push(`Before that, ${actors.failure.message}`);
+    throw new Error(`runChaos failed (seed ${seed}): ${reasons.join('\n\n')}`, { cause });
   }
 }
 
@@ -92,8 +127,7 @@ function paceOf(cluster: object): Pace {
   return { now: () => virtual.now(), pause: (milliseconds) => virtual.advance(milliseconds) };
 }
 
-function checkProvesSomething(faults: readonly ClusterFault[], calls: readonly AnyCall[]): void {
-  if (faults.length === 0) throw new Error('the run proves nothing, because no fault was injected');
+function checkSomeApplied(calls: readonly AnyCall[]): void {
   const outcomes = calls.filter(({ kind }) => kind === 'propose').map(({ outcome }) => outcome);
   const failures = outcomes.filter((outcome) => outcome.kind !== 'done');
   if (failures.length < outcomes.length) return;

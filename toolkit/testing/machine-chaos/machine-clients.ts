@@ -3,8 +3,11 @@ import { type Random, seededRandom } from '../../../src/core/random.ts';
 import type { Index } from '../../../src/core/types.ts';
 import { RaftError } from '../../../src/errors.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
+import { differenceOf } from '../../../src/machine/plain-difference.ts';
+import { shortText } from '../../linearizability/explanation.ts';
 import type { Cluster, ClusterMember } from '../cluster.ts';
 import type { Pace } from '../cluster-clients.ts';
+import { timelineOf } from '../timeline.ts';
 import type { LogRecorder } from './log-recorder.ts';
 import type { CallOutcome, MachineCall } from './machine-history.ts';
 
@@ -25,7 +28,8 @@ export interface CommandSource<State> {
 export interface MachineClientsInit<State, Command, Result> {
   readonly cluster: Cluster<State, Command, Result>;
   readonly machine: MachineDefinition<State, Command, Result>;
-  readonly command: (source: CommandSource<State>) => Command;
+  /** Without it, the clients only read. */
+  readonly command: ((source: CommandSource<State>) => Command) | undefined;
   readonly recorder: LogRecorder<State, Command, Result>;
   readonly seed: number;
   readonly pace: Pace;
@@ -48,6 +52,8 @@ const readerMs = 500;
 export class MachineClients<State, Command, Result> {
   readonly #init: MachineClientsInit<State, Command, Result>;
   readonly #calls: BoundedCall<State, Command, Result>[] = [];
+  /** The commands of all proposals, including those in progress. */
+  readonly #proposed: Command[] = [];
   readonly #ended: Promise<unknown>;
   #events = 0;
   #ids = 0;
@@ -56,8 +62,9 @@ export class MachineClients<State, Command, Result> {
   /** Starts one client for each member, one that moves between them, and a reader for each member. */
   constructor(init: MachineClientsInit<State, Command, Result>) {
     this.#init = init;
-    const { members } = init.cluster;
-    const clients = Array.from({ length: members.length + 1 }, (_, i) => this.#work(i));
+    const { command, cluster } = init;
+    const { members } = cluster;
+    const clients = command ? Array.from({ length: members.length + 1 }, (_, i) => this.#work(i, command)) : [];
     const readers = members.map((member, i) => this.#keepReading(member, i));
     this.#ended = Promise.all([...clients, ...readers]);
     this.#ended.catch(() => (this.#isOver = true));
@@ -94,7 +101,18 @@ export class MachineClients<State, Command, Result> {
     });
   }
 
-  async #work(client: number): Promise<void> {
+  /** Whether the log shows that the application proposes commands too: these clients cannot explain its end or size. */
+  get isApplicationWriting(): boolean {
+    const logged = this.#init.recorder.log.flatMap((entry) =>
+      entry.kind === 'gap' || entry.isDue === true ? [] : entry,
+    );
+    const last = logged.at(-1);
+    if (last === undefined) return false;
+    if (logged.length > this.#proposed.length) return true;
+    return this.#proposed.findLastIndex((command) => differenceOf(command, last.command) === null) < 0;
+  }
+
+  async #work(client: number, make: (source: CommandSource<State>) => Command): Promise<void> {
     const { cluster, seed, pace } = this.#init;
     const random = seededRandom(seed, 1, client);
     for (;;) {
@@ -103,7 +121,7 @@ export class MachineClients<State, Command, Result> {
       const member = cluster.members[client] ?? cluster.members[random.below(cluster.members.length)];
       if (member?.isAwake !== true) continue;
       const timeoutMs = timeoutsMs[random.below(timeoutsMs.length)] ?? 0;
-      await (random.below(3) === 0 ? this.#read(member, timeoutMs) : this.#propose(member, timeoutMs, random));
+      await (random.below(3) === 0 ? this.#read(member, timeoutMs) : this.#propose(member, timeoutMs, random, make));
     }
   }
 
@@ -134,19 +152,30 @@ export class MachineClients<State, Command, Result> {
     });
   }
 
-  async #propose(member: ClusterMember<State, Command, Result>, timeoutMs: number, random: Random): Promise<void> {
-    const { machine, recorder } = this.#init;
+  async #propose(
+    member: ClusterMember<State, Command, Result>,
+    timeoutMs: number,
+    random: Random,
+    make: (source: CommandSource<State>) => Command,
+  ): Promise<void> {
+    const { cluster, machine, recorder } = this.#init;
     const collected = await recorder.collect(member);
     const local = await outcomeOf(() => member.state());
     if (collected === null || local.kind !== 'done') return;
     const { user } = collected;
     if (user === null && machine.hasPeople?.(machine.version) === true) return;
-    const made = this.#init.command({ state: local.value, random, id: ++this.#ids, member: member.name, user });
+    const id = ++this.#ids;
+    const made = make({ state: local.value, random, id, member: member.name, user });
     const command = asLogged(machine, made);
     const expiresInMs = random.below(4) === 0 ? random.below(500) : Infinity;
     const after = recorder.index;
     const invoked = ++this.#events;
+    const timeline = timelineOf(cluster);
+    this.#proposed.push(command);
+    timeline.record('command', member.name, `proposal ${id}: ${shortText(command)}`);
     const outcome = await outcomeOf(() => member.propose(command, { timeoutMs, expiresInMs }));
+    const detail = outcome.kind === 'done' ? shortText(outcome.value) : outcome.message;
+    timeline.record('result', member.name, `proposal ${id} ${outcome.kind}: ${detail}`);
     const returned = ++this.#events;
     await this.#record(member, after, {
       kind: 'propose',

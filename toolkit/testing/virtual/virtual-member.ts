@@ -13,6 +13,7 @@ import { type MachineDefinition, validateMachine } from '../../../src/machine/ma
 import { features } from '../../../src/features/index.ts';
 import type { Connector, ConnectorFactory } from '../../../src/transport/transport.ts';
 import type { ClusterMember, Fault, Undo } from '../cluster.ts';
+import { Interruptions } from '../interruptions.ts';
 import { type LogExcerpt, logExcerptOf } from '../machine-chaos/log-excerpt.ts';
 import type { PassingTime } from './passing-time.ts';
 import { ProcessClock } from '../../world/process-clock.ts';
@@ -101,6 +102,8 @@ interface Run<State, Command, Result> {
 /** A member of a `VirtualCluster`: one simulated tab. */
 export class VirtualMember<State, Command, Result> implements ClusterMember<State, Command, Result> {
   readonly name: string;
+  /** For `runChaos`. @internal */
+  readonly interruptions: Interruptions = new Interruptions();
   readonly #init: VirtualMemberInit<State, Command, Result>;
   #database: VirtualDatabase;
   #owner: HostSigner;
@@ -210,6 +213,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
   }
 
   close(): Promise<void> {
+    this.interruptions.count++;
     this.#run?.host.close();
     this.#run = null;
     this.#clock = null;
@@ -217,6 +221,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
   }
 
   crash(): Promise<void> {
+    this.interruptions.count++;
     const run = this.#run;
     const clock = this.#clock;
     this.#run = null;
@@ -297,6 +302,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
   freeze(): Promise<Fault> {
     const { clock } = this.#opened;
     return this.#inflict('freeze', () => {
+      this.interruptions.count++;
       clock.freeze();
       return () => {
         clock.thaw();
@@ -308,6 +314,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
   leaveForAWhile(): Promise<Fault> {
     const { clock, host } = this.#opened;
     return this.#inflict('leave', () => {
+      this.interruptions.count++;
       host.pause();
       clock.freeze();
       return () => {
