@@ -12,7 +12,9 @@ export class Interruptions {
   begin(): () => void {
     this.count++;
     this.#active++;
-    return () => void this.#active--;
+    return () => {
+      this.#active--;
+    };
   }
 
   /** Counts the time that `work` takes as an interruption. */

@@ -8,7 +8,7 @@ import type { LoggedCommand } from './machine-history.ts';
 /** What a member has applied since some index. */
 export interface LogExcerpt<State, Command, Result> {
   /** The machine of the member's code. */
-  readonly machine: { readonly name: string; readonly version: number };
+  readonly machine: { readonly name: string; readonly version: number; readonly isRelease: boolean };
   /** The machine version that the group runs; null before the first command. */
   readonly groupVersion: number | null;
   /** The id of the member's user; null without access control, and until the user is admitted. */
@@ -25,10 +25,10 @@ export function logExcerptOf<State, Command, Result>(
   from: Index | null,
 ): LogExcerpt<State, Command, Result> {
   const { member } = group.control.replica();
-  const { name, version } = group.control.machine;
+  const { name, version, fingerprint } = group.control.machine;
   const commands = from === null ? null : commandsFrom(group, from);
   return {
-    machine: { name, version },
+    machine: { name, version, isRelease: fingerprint !== undefined },
     groupVersion: member.machineVersion,
     user: group.me?.id ?? null,
     index: member.components.applier.stateIndex,

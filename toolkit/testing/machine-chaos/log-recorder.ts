@@ -13,17 +13,23 @@ interface LogSource<State, Command, Result> {
   logExcerpt(from: Index | null): Promise<LogExcerpt<State, Command, Result>>;
 }
 
+/** The machine that every member must run. */
+interface ExpectedMachine {
+  readonly name: string;
+  readonly version: number;
+}
+
 /** Invariant: `log` accounts for every command after `start`, up to `index`, either as itself or as part of a gap. */
 export class LogRecorder<State, Command, Result> {
   readonly #cluster: Cluster<State, Command, Result>;
-  readonly #machine: MachineDefinition<State, Command, Result>;
+  readonly #machine: ExpectedMachine;
   readonly start: MachineHistory<State, Command, Result>['start'];
   readonly log: MachineHistory<State, Command, Result>['log'][number][] = [];
   index: Index;
 
   private constructor(
     cluster: Cluster<State, Command, Result>,
-    machine: MachineDefinition<State, Command, Result>,
+    machine: ExpectedMachine,
     start: MachineHistory<State, Command, Result>['start'],
   ) {
     this.#cluster = cluster;
@@ -42,13 +48,15 @@ export class LogRecorder<State, Command, Result> {
   ): Promise<LogRecorder<State, Command, Result>> {
     await cluster.untilConverged({ ignoresVoters: true, quietWaitMs: () => quietWaitsMs.application });
     let start: MachineHistory<State, Command, Result>['start'] | null = null;
+    let expected: ExpectedMachine | null = null;
     for (const member of cluster.members.filter(({ isAwake }) => isAwake)) {
       const excerpt = await sourceOf(member).logExcerpt(null);
-      checkMachineOf(member.name, excerpt, machine);
+      expected ??= expectedMachine(machine, excerpt.machine);
+      checkMachineOf(member.name, excerpt, expected);
       if ('state' in excerpt.content) start = { index: excerpt.index, state: excerpt.content.state };
     }
-    if (start === null) throw invalid('the cluster has no open member');
-    return new LogRecorder(cluster, machine, start);
+    if (start === null || expected === null) throw invalid('the cluster has no open member');
+    return new LogRecorder(cluster, expected, start);
   }
 
   /**
@@ -93,11 +101,19 @@ function sourceOf<State, Command, Result>(
   throw new RaftError('NOT_SUPPORTED', 'with `machine`, runChaos needs a cluster from `openCluster` or Playwright');
 }
 
+/** A test imports the reducer's source file, while a build gives the same rules the version of their release. */
+function expectedMachine(
+  { name, version, fingerprint }: Pick<MachineDefinition<unknown, never, unknown>, 'name' | 'version' | 'fingerprint'>,
+  built: LogExcerpt<unknown, unknown, unknown>['machine'],
+): ExpectedMachine {
+  return { name, version: built.isRelease && fingerprint === undefined ? built.version : version };
+}
+
 /** Refuses other versions, because their commands and states have shapes that the reducer does not know. */
 function checkMachineOf(
   member: string,
   { machine: own, groupVersion }: LogExcerpt<unknown, unknown, unknown>,
-  { name, version }: Pick<MachineDefinition<unknown, never, unknown>, 'name' | 'version'>,
+  { name, version }: ExpectedMachine,
 ): void {
   const given = `\`machine\` is version ${version} of "${name}"`;
   // A page from a development server may wrap the same machine in `developmentMode`.
