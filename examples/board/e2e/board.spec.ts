@@ -1,6 +1,7 @@
 import type { Page } from '@playwright/test';
-import { expect, test } from 'flotilla/playwright';
-import { machine } from '../src/board.ts';
+import { expect, type OpenCluster, test } from 'flotilla/playwright';
+import { runChaos } from 'flotilla/testing';
+import { columnRules, machine } from '../src/board.ts';
 
 const doing = (page: Page) => page.getByRole('region', { name: 'Doing' });
 
@@ -9,12 +10,10 @@ async function addCard(page: Page, text: string) {
   await doing(page).getByRole('button', { name: 'Add', exact: true }).click();
 }
 
-test('both sides of a partition take the last place: the majority gets it, and no text is lost', async ({
-  cluster,
-}) => {
-  // The first browser starts a board, and the others open its share link.
+/** Opens three browsers. The first starts a board, and the others open its share link. */
+function openBoard(cluster: OpenCluster) {
   let link = '/';
-  const group = await cluster({
+  return cluster({
     machine,
     isolation: 'browser',
     url: () => link,
@@ -26,6 +25,12 @@ test('both sides of a partition take the last place: the majority gets it, and n
       await page.getByRole('button', { name: 'Close' }).click();
     },
   });
+}
+
+test('both sides of a partition take the last place: the majority gets it, and no text is lost', async ({
+  cluster,
+}) => {
+  const group = await openBoard(cluster);
   const [ann, ben, eve] = group.members;
   await addCard(ann.page, 'Pack');
   await addCard(ann.page, 'Cook');
@@ -45,4 +50,18 @@ test('both sides of a partition take the last place: the majority gets it, and n
   const refused = ann.page.getByRole('region', { name: 'Refused cards' });
   await expect(refused).toContainText('Swim');
   await expect(refused).toContainText('Not saved: “Doing” is full');
+});
+
+test('a column keeps its limit while users work during random faults', async ({ cluster }) => {
+  await runChaos(await openBoard(cluster), {
+    machine,
+    seed: Number(process.env.SEED ?? 1), // another seed tries other faults
+    durationMs: 10_000,
+    async act({ page, random, id }) {
+      if (random.below(3) > 0) return addCard(page, `Card ${id}`);
+      const remove = doing(page).getByRole('button', { name: 'Remove' }).first();
+      await remove.click({ timeout: 500 }).catch(() => {}); // another user may have removed the last card
+    },
+    invariant: (board) => board.columns.doing.length <= (columnRules.doing.limit ?? Infinity),
+  });
 });
