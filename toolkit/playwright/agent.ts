@@ -1,6 +1,7 @@
 /** Functions that call the test hook (`pages/hook.ts`) injected into each page. */
 import type { Frame } from 'playwright';
 import { RaftError } from '../../src/errors.ts';
+import type { MemberTrace } from './member-trace.ts';
 import type { PageGroup } from './page-groups.ts';
 import type { Answer, GroupCalls, PageAgent, PageFaults } from './pages/protocol.ts';
 import { packTables, unpackTables } from './pages/table-transfer.ts';
@@ -65,26 +66,23 @@ export async function isRunning(frame: Frame): Promise<boolean> {
 }
 
 /**
- * Reads a frame's trace events so far as JSON lines. If the page closes midway, returns the lines already read. The
- * trace is read in chunks, because blocking a leader's page would stall the whole group.
+ * Adds the events and commands that a frame has not yet sent to `trace`. Returns false if the page closes midway. It
+ * reads in parts, because blocking a leader's page would stall the whole group.
  */
-export async function readTrace(frame: Frame): Promise<readonly string[]> {
-  const lines: string[] = [];
-  let next = 0;
+export async function readTrace(frame: Frame, trace: MemberTrace): Promise<boolean> {
   let end = Number.POSITIVE_INFINITY;
-  while (next < end) {
+  for (;;) {
     const part = await reportedAs(frame.page(), null, () =>
       frame.evaluate(
-        (from) => (globalThis as unknown as Agents)[Symbol.for('flotilla.testing')]?.traceFrom(from),
-        next,
+        (received) => (globalThis as unknown as Agents)[Symbol.for('flotilla.testing')]?.traceFrom(received),
+        trace.received,
       ),
     ).catch(unlessGone);
-    if (part === undefined) break;
-    lines.push(...part.lines);
-    ({ next } = part);
+    if (part === undefined) return false;
+    trace.add(part);
     end = Math.min(end, part.total);
+    if (part.next >= end) return true;
   }
-  return lines;
 }
 
 /** Rethrows a Playwright error, unless it means that the page has closed, crashed or navigated. */

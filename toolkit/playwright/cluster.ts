@@ -15,12 +15,21 @@ import {
 } from '../testing/cluster.ts';
 import type { LinkFaults } from '../testing/faulty-link.ts';
 import { Interruptions } from '../testing/interruptions.ts';
+import { timelineOf } from '../testing/timeline.ts';
 import { voterOptionValidators } from '../testing/voter-options.ts';
 import type { BrowserProfile } from './browser.ts';
+import { type ClusterRecord, formatTrace, recordOf } from './cluster-record.ts';
 import { beforeDeadline, pageTimeoutMs } from './deadline.ts';
 import { TabMember } from './member.ts';
 import { PageGroups, validateSelector } from './page-groups.ts';
-import { announceName, type PageFaults, type ReportedGroup, reportName } from './pages/protocol.ts';
+import {
+  announceName,
+  type PageFaults,
+  type ReportedGroup,
+  reportName,
+  traceName,
+  type TracePart,
+} from './pages/protocol.ts';
 import {
   applicationUrl,
   type ClusterOptions,
@@ -69,6 +78,8 @@ export class TabCluster<State, Command, Result> extends Cluster<
   readonly #profiles: BrowserProfile[] = [];
   /** The members that are disconnected from all hosts. A member is listed once per active fault. */
   readonly #isolated: (Member<State, Command, Result> | ClusterServer)[] = [];
+  /** Once the group has formed, each step disturbs it or ends a disturbance. */
+  #hasBegun = false;
 
   private constructor(
     options: ClusterOptions<State, Command, Result>,
@@ -126,8 +137,8 @@ export class TabCluster<State, Command, Result> extends Cluster<
   }
 
   /** Starts the server, opens the initial members, and resolves when they all follow one leader. */
-  begin(): Promise<void> {
-    return this.step('open the group', async () => {
+  async begin(): Promise<void> {
+    await this.step('open the group', async () => {
       const { members: count = 3, server, voterPolicy } = this.#options;
       await this.#process?.start(this.timeoutMs);
       const [first, ...others] = Array.from({ length: count }, () => this.addMember());
@@ -137,6 +148,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
       await Promise.all(others.map((member) => member.reopen()));
       await this.untilFormed(server !== undefined, voterPolicy);
     });
+    this.#hasBegun = true;
   }
 
   /**
@@ -243,6 +255,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
   }
 
   protected override step(name: string, act: () => Promise<void>): Promise<void> {
+    if (this.#hasBegun) timelineOf(this).record('fault', null, name);
     return this.#surroundings.step(name, act);
   }
 
@@ -263,6 +276,9 @@ export class TabCluster<State, Command, Result> extends Cluster<
     await context.exposeBinding(announceName, ({ frame }, host: HostId) => this.#announced(frame, host));
     await context.exposeBinding(reportName, ({ page, frame }, groups: readonly ReportedGroup[]) => {
       this.members.find((member) => member.isPage(page))?.reported(frame, groups);
+    });
+    await context.exposeBinding(traceName, ({ page, frame }, part: TracePart) => {
+      this.members.find((member) => member.isPage(page))?.traced(frame, part);
     });
     await context.addInitScript({ content: this.#hook });
     await configureContext(context, contextOptions);
@@ -364,13 +380,12 @@ export class TabCluster<State, Command, Result> extends Cluster<
    * `npm run simulate -- --trace`.
    */
   async trace(): Promise<string> {
-    const traces = await Promise.all(
-      this.members.map((member) => Promise.race([member.trace(), sleep(pageTimeoutMs, [], { ref: false })])),
-    );
-    const events = traces.flat().map((line) => JSON.parse(line) as { readonly at: number });
-    events.sort((one, other) => one.at - other.at);
-    const start = events[0]?.at ?? 0;
-    return events.map((event, i) => `${JSON.stringify({ ...event, seq: i + 1, at: event.at - start })}\n`).join('');
+    return formatTrace((await this.record()).traced);
+  }
+
+  /** Returns the trace together with the commands, faults and leaders, and what is missing. @internal */
+  async record(): Promise<ClusterRecord> {
+    return recordOf(await Promise.all(this.members.map((member) => member.recorded())), timelineOf(this));
   }
 
   /** Closes all pages and stops the servers. */

@@ -7,9 +7,10 @@ import type { Interruptions } from '../testing/interruptions.ts';
 import { readTrace } from './agent.ts';
 import { clearStorage, crashRenderer, type TestBrowser } from './browser.ts';
 import { beforeDeadline, pageTimeoutMs, waitUntil } from './deadline.ts';
+import { MemberTrace } from './member-trace.ts';
 import type { Enter, JoinOptions, PageAddress } from './options.ts';
 import type { PageGroup, PageGroups } from './page-groups.ts';
-import type { PageFaults, ReportedGroup } from './pages/protocol.ts';
+import type { PageFaults, ReportedGroup, TracePart } from './pages/protocol.ts';
 import { limitStorage } from './quota.ts';
 
 /** The dependencies that a `TabMember` receives from its cluster. */
@@ -68,7 +69,7 @@ export class MemberPage {
   #isFrozen = false;
   /** The faults that the current document has received; null if it has none yet. */
   sentFaults: PageFaults | null = null;
-  #trace: readonly string[] = [];
+  readonly trace: MemberTrace = new MemberTrace();
   readonly hosts: Set<HostId> = new Set();
   readonly usedOrigins: Set<string> = new Set();
 
@@ -297,18 +298,22 @@ export class MemberPage {
     };
   }
 
-  async #keepTrace(): Promise<void> {
-    // A hung page must not prevent its own crash or reload.
-    this.#trace = await beforeDeadline(
-      this.trace(),
-      Math.max(this.#init.timeoutMs(), pageTimeoutMs) / 2,
-      () => this.#trace,
-    );
+  /** Adds a part of the trace that a frame has sent, unless the group under test is in another frame. */
+  traced(frame: Frame, part: TracePart): void {
+    if ((this.#groups.candidates.at(-1)?.frame ?? frame) === frame) this.trace.add(part);
   }
 
-  async trace(): Promise<readonly string[]> {
-    if (this.#open === null) return this.#trace;
+  /** Completes the trace before the page ends. A hung page must not prevent its own crash or reload. */
+  async #keepTrace(): Promise<void> {
+    await this.updateTrace(Math.max(this.#init.timeoutMs(), pageTimeoutMs) / 2);
+    if (this.trace.isBehind) this.trace.endedAbruptly();
+    this.trace.isBehind = false;
+  }
+
+  /** Asks the page for the rest of its trace. What arrives within `timeoutMs` is kept, even if it is not all. */
+  async updateTrace(timeoutMs: number): Promise<void> {
+    if (this.#open === null) return;
     const frame = this.#groups.candidates.at(-1)?.frame ?? this.#open.page.mainFrame();
-    return [...this.#trace, ...(await readTrace(frame))];
+    this.trace.isBehind = !(await beforeDeadline(readTrace(frame, this.trace), timeoutMs, () => false));
   }
 }

@@ -9,12 +9,13 @@ import type { HostId } from '../../src/ids.ts';
 import type { AppliedState, ClusterMember, Fault } from '../testing/cluster.ts';
 import type { Interruptions } from '../testing/interruptions.ts';
 import { callGroup } from './agent.ts';
+import type { RecordedMember } from './cluster-record.ts';
 import { beforeDeadline, pageTimeoutMs } from './deadline.ts';
 import { MemberFaults } from './member-faults.ts';
 import { MemberPage, type TabMemberInit } from './member-page.ts';
 import type { JoinOptions } from './options.ts';
 import type { PageGroups } from './page-groups.ts';
-import type { GroupCalls, MembersCall, OpenedGroup, PageFaults, ReportedGroup } from './pages/protocol.ts';
+import type { GroupCalls, MembersCall, OpenedGroup, PageFaults, ReportedGroup, TracePart } from './pages/protocol.ts';
 import { reportedAs } from './reporting.ts';
 
 /** A member of a `TabCluster`: one real browser tab. */
@@ -76,6 +77,11 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
   /** Called by the cluster when the groups of a frame have changed. @internal */
   reported(frame: Frame, groups: readonly ReportedGroup[]): void {
     this.#page.reported(frame, groups);
+  }
+
+  /** Called by the cluster when a frame has sent a part of its trace. @internal */
+  traced(frame: Frame, part: TracePart): void {
+    this.#page.traced(frame, part);
   }
 
   /** Called by the cluster when a frame opens a host. @internal */
@@ -235,6 +241,7 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
 
   /** Marks the member as closed. Called by the cluster when the page no longer exists. */
   gone(): void {
+    if (this.isOpen) this.#page.trace.endedAbruptly();
     this.#page.gone();
   }
 
@@ -272,7 +279,14 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
   }
 
   /** Returns this member's recent trace events as JSON lines, including those from before a reload. */
-  trace(): Promise<readonly string[]> {
-    return this.#page.trace();
+  async trace(): Promise<readonly string[]> {
+    await this.#page.updateTrace(Infinity);
+    return [...this.#page.trace.lines];
+  }
+
+  /** Returns what the member's pages have recorded, also if the current one does not respond. @internal */
+  async recorded(): Promise<RecordedMember> {
+    await this.#page.updateTrace(pageTimeoutMs).catch(() => (this.#page.trace.isBehind = true));
+    return { name: this.name, group: this.#page.candidates.at(-1)?.id ?? null, trace: this.#page.trace };
   }
 }

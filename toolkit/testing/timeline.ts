@@ -1,8 +1,7 @@
 /** Records what happens to a cluster during a test, for the report that `flotilla/playwright` writes on a failure. */
-import { realNow } from './real-timers.ts';
 
 export interface TimelineEvent {
-  /** In milliseconds since the Unix epoch, on the real clock. */
+  /** In milliseconds since the Unix epoch, like the times that pages record. */
   readonly at: number;
   /** `action`: a step of a simulated user. `result`: how an action or a command ended. */
   readonly kind: 'action' | 'command' | 'result' | 'fault' | 'leader';
@@ -25,7 +24,7 @@ export class Timeline {
   /** Adds an event that happens now. */
   record(kind: TimelineEvent['kind'], member: string | null, text: string): void {
     const kept = text.length > maxTextLength ? `${text.slice(0, maxTextLength)}…` : text;
-    this.events.push({ at: performance.timeOrigin + realNow(), kind, member, text: kept });
+    this.events.push({ at: Date.now(), kind, member, text: kept });
     if (this.events.length > maxEvents) this.dropped += this.events.splice(0, maxEvents / 10).length;
   }
 }

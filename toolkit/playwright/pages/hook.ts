@@ -4,13 +4,11 @@
  */
 import type { TestingHook } from '../../../src/browser/testing-hook.ts';
 import { type Random, seededRandom } from '../../../src/core/random.ts';
-import type { TraceEvent } from '../../../src/core/trace.ts';
 import type { RaftError } from '../../../src/errors.ts';
 import type { Group } from '../../../src/group/group.ts';
 import type { HostId } from '../../../src/ids.ts';
 import { FaultyLink, type LinkFaults, noFaults } from '../../testing/faulty-link.ts';
 import { logExcerptOf } from '../../testing/machine-chaos/log-excerpt.ts';
-import { eventRecord, formatRecord } from '../../trace/records.ts';
 import {
   type Answer,
   announceName,
@@ -19,15 +17,12 @@ import {
   type PageFaults,
   type ReportedGroup,
   reportName,
+  traceName,
 } from './protocol.ts';
+import { Recorder } from './recorder.ts';
 import { packTables, unpackTables } from './table-transfer.ts';
 
 type AnyGroup = Group<unknown, unknown, unknown>;
-
-/** The maximum number of retained trace events. An idle member emits about 40 per second. */
-const maxTraceEvents = 20_000;
-/** The number of events that `traceFrom` returns per call. Formatting them takes a few milliseconds. */
-const eventsAtOnce = 500;
 
 const RealDate = Date;
 let faults: PageFaults = { links: {}, clockMs: 0, seed: 0 };
@@ -35,9 +30,7 @@ let random: Random = seededRandom(0);
 /** The groups that this document has opened, oldest first. A group that was reopened is listed again. */
 const opened: { readonly group: AnyGroup; report: ReportedGroup }[] = [];
 const layers: { readonly peer: HostId; readonly isServer: boolean; readonly layer: FaultyLink }[] = [];
-const trace: { readonly at: number; readonly event: TraceEvent }[] = [];
-/** The number of oldest events that have been evicted from `trace`. */
-let forgotten = 0;
+const recorder = new Recorder(RealDate.now, (part) => notify(traceName, part));
 let isFrozen = false;
 
 /** Replaces `Date` so that the wall clock includes the offset set by `jumpClock`. */
@@ -58,10 +51,17 @@ function now(): number {
   return RealDate.now() + faults.clockMs;
 }
 
+/** Calls a binding of the fixture, which may have disconnected. */
+function notify(name: string, message: unknown): void {
+  const binding = (globalThis as unknown as Record<string, (given: unknown) => Promise<void>>)[name];
+  binding?.(message).catch(() => undefined);
+}
+
 function reportGroups(): void {
-  const report = (globalThis as unknown as Record<string, (groups: ReportedGroup[]) => Promise<void>>)[reportName];
-  // The fixture may have disconnected.
-  report?.(opened.map((entry) => entry.report)).catch(() => undefined);
+  notify(
+    reportName,
+    opened.map((entry) => entry.report),
+  );
 }
 
 const calls: {
@@ -112,25 +112,15 @@ const agent: PageAgent & TestingHook = {
     const machine = (group as { readonly control?: Partial<AnyGroup['control']> }).control?.machine?.name;
     const entry = { group, report: { id, invite, memberId, machine, openedAt: RealDate.now(), isClosed: false } };
     opened.push(entry);
+    recorder.watch(group);
     group.on('stopped', ({ code }) => {
       entry.report = { ...entry.report, isClosed: code === 'CLOSED' || code === 'RECOVERED' };
       reportGroups();
     });
     reportGroups();
   },
-  trace(event) {
-    trace.push({ at: RealDate.now(), event });
-    if (trace.length > maxTraceEvents) forgotten += trace.splice(0, maxTraceEvents / 2).length;
-  },
-  traceFrom(from) {
-    const first = Math.max(from, forgotten);
-    const events = trace.slice(first - forgotten, first - forgotten + eventsAtOnce);
-    return {
-      lines: events.map(({ at, event }, i) => formatRecord(eventRecord(event, at), first + i + 1)),
-      next: first + events.length,
-      total: forgotten + trace.length,
-    };
-  },
+  trace: (event) => recorder.add(event),
+  traceFrom: (received) => recorder.partFrom(received),
   isFrozen: () => isFrozen,
   setFaults(given) {
     faults = given;
@@ -156,6 +146,8 @@ Object.defineProperty(globalThis, Symbol.for('flotilla.testing'), { value: agent
 // These events are dispatched at the document, and do not bubble.
 addEventListener('freeze', () => (isFrozen = true), { capture: true });
 addEventListener('resume', () => (isFrozen = false), { capture: true });
+
+addEventListener('pagehide', () => recorder.send());
 
 // Tells the fixture that the groups of the previous document are gone, or that those of a cached one are back.
 reportGroups();

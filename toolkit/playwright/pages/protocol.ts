@@ -1,5 +1,5 @@
 /** The types exchanged between the Playwright fixture and the test hook in each page. */
-import type { NodeId } from '../../../src/core/types.ts';
+import type { Index, NodeId } from '../../../src/core/types.ts';
 import type { Outcome, RaftErrorCode } from '../../../src/errors.ts';
 import type { Group } from '../../../src/group/group.ts';
 import type { GroupMetrics } from '../../../src/group/metrics.ts';
@@ -14,6 +14,9 @@ export const announceName = 'flotillaTestingAnnounce';
 
 /** The name of the binding through which each document reports its groups, whenever they change. */
 export const reportName = 'flotillaTestingReport';
+
+/** The name of the binding through which each document sends the next part of its trace. */
+export const traceName = 'flotillaTestingTrace';
 
 /** The faults that apply to one page. */
 export interface PageFaults {
@@ -79,15 +82,42 @@ export interface PageAgent {
     name: Name,
     ...given: Parameters<GroupCalls[Name]>
   ): Promise<Answer<ReturnType<GroupCalls[Name]>>>;
-  /** Returns the retained trace events starting at number `from`, at most a few hundred per call. */
-  traceFrom(from: number): TracePart;
+  /**
+   * Returns the next part of the trace.
+   * @param received the number of events that the fixture has of each document
+   */
+  traceFrom(received: Readonly<Record<string, number>>): TracePart;
 }
 
+/** Consecutive events of one document. Its lists are strings, which Playwright transfers much faster than arrays. */
 export interface TracePart {
-  /** JSON lines in the format of `npm run simulate -- --trace`. `at` is in milliseconds since the Unix epoch. */
-  readonly lines: readonly string[];
-  /** The number of the first event after `lines`; pass it to the next `traceFrom` call. */
+  /** Identifies the document, whose events are numbered from 0. */
+  readonly document: string;
+  readonly first: number;
+  /** The number of the first event after `lines`. */
   readonly next: number;
-  /** The total number of events that the member has emitted, including evicted ones. */
+  /** The total number of events that the document has emitted, including evicted ones. */
   readonly total: number;
+  /** JSON lines in the format of `npm run simulate -- --trace`. `at` is in milliseconds since the Unix epoch. */
+  readonly lines: string;
+  /** A `CommandRange[]` as JSON, with the commands that were applied since the previous part. */
+  readonly commands: string;
+}
+
+/** All commands in a part of a group's log. */
+export interface CommandRange {
+  readonly group: GroupId;
+  readonly from: Index;
+  readonly through: Index;
+  readonly commands: readonly TracedCommand[];
+}
+
+/** A committed command and its outcome, as short texts. */
+export interface TracedCommand {
+  /** When the page recorded it, in milliseconds since the Unix epoch. */
+  readonly at: number;
+  readonly index: Index;
+  readonly proposer: NodeId;
+  readonly command: string;
+  readonly outcome: string;
 }
