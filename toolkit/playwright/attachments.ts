@@ -1,17 +1,59 @@
-/** Adds the final state of a cluster to the test's report. Used by `fixtures.ts`. */
+/** Adds the final state of a cluster to the test's report and its output folder. Used by `fixtures.ts`. */
+import { writeFile } from 'node:fs/promises';
 import type { PlaywrightWorkerOptions, TestInfo } from 'playwright/test';
+import type { EvidenceFile } from '../testing/evidence.ts';
 import type { TabCluster } from './cluster.ts';
+import { formatAnnotatedTrace } from './cluster-record.ts';
 import { beforeDeadline, pageTimeoutMs } from './deadline.ts';
+import { formatReportPage } from './report-page.ts';
 import { reportedAs } from './reporting.ts';
 
 type AnyCluster = TabCluster<never, never, never>;
 
-/** Attaches the members' statuses, their Raft trace and the server's output. */
-export async function attachDiagnostics(cluster: AnyCluster, testInfo: TestInfo): Promise<void> {
-  await testInfo.attach('members.txt', { body: await cluster.describe(), contentType: 'text/plain' });
-  await testInfo.attach('trace.jsonl', { body: await cluster.trace(), contentType: 'application/jsonl' });
-  const log = cluster.serverLog;
-  if (log !== undefined) await testInfo.attach('server.log', { body: log, contentType: 'text/plain' });
+/** Writes the evidence of the kit's errors, and returns the files' names. The last of a kind keeps its plain name. */
+export async function writeEvidence(evidence: readonly EvidenceFile[], testInfo: TestInfo): Promise<readonly string[]> {
+  const names: string[] = [];
+  for (const [i, { name, text }] of evidence.entries()) {
+    const isLast = evidence.findLastIndex((file) => file.name === name) === i;
+    const unique = isLast ? name : `earlier-${i + 1}-${name}`;
+    await writeFile(testInfo.outputPath(unique), text());
+    names.push(unique);
+  }
+  return names;
+}
+
+/**
+ * Saves and attaches the members' statuses, their trace, the server's output and the report page, and prints where.
+ * @param prefix tells the files of one test's clusters apart
+ * @param evidence the names of further files in the output folder
+ */
+export async function attachDiagnostics(
+  cluster: AnyCluster,
+  testInfo: TestInfo,
+  prefix: string,
+  evidence: readonly string[],
+): Promise<void> {
+  const [members, record] = await Promise.all([cluster.describe(), cluster.record()]);
+  const files: string[] = [];
+  const save = async (name: string, body: string, contentType: string): Promise<void> => {
+    // Terminal reporters discard a `body`, but tests and other reporters read it.
+    await writeFile(testInfo.outputPath(prefix + name), body);
+    await testInfo.attach(name, { body, contentType });
+    files.push(prefix + name);
+  };
+  await save('members.txt', members, 'text/plain');
+  await save('trace.jsonl', formatAnnotatedTrace(record), 'application/jsonl');
+  if (cluster.serverLog !== undefined) await save('server.log', cluster.serverLog, 'text/plain');
+  files.push(...evidence);
+  const title = testInfo.titlePath.slice(1).join(' › ');
+  const errors = testInfo.errors.map(({ message, value }) => message ?? value ?? '');
+  const name = `${prefix}report.html`;
+  const path = testInfo.outputPath(name);
+  await writeFile(path, formatReportPage({ title, errors, members, record, files }));
+  testInfo.attachments.push({ name, path, contentType: 'text/html' });
+  // oxlint-disable-next-line no-console -- every reporter keeps a test's output, but not all list its attachments
+  console.warn(`flotilla/playwright: the report of this failure is ${path}
+  Beside it: ${files.join(', ')}`);
 }
 
 /** Adds one action per open member to Playwright's trace, which records the DOM only at actions. */

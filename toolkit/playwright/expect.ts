@@ -4,6 +4,7 @@ import { explainVerdict } from '../linearizability/explanation.ts';
 import { type KeyValueOperation, keyValueModel } from '../linearizability/key-value-model.ts';
 import { checkLinearizable } from '../linearizability/linearizability.ts';
 import type { Cluster, WaitOptions } from '../testing/cluster.ts';
+import { evidenceOf, withEvidence } from '../testing/evidence.ts';
 import { checkMachineHistory, type MachineVerdict } from '../testing/machine-chaos/check-history.ts';
 import type { MachineHistory } from '../testing/machine-chaos/machine-history.ts';
 import { playwright } from './installed-playwright.ts';
@@ -38,7 +39,9 @@ type HistoryMatchers = Record<'toBeLinearizable', (history: AnyHistory) => Match
 function checkHistory(history: AnyHistory): Pick<MachineVerdict, 'verdict' | 'explanation'> {
   if ('machine' in Object(history)) return checkMachineHistory(history as MachineHistory<unknown, unknown, unknown>);
   const found = checkLinearizable(keyValueModel, history as readonly KeyValueOperation[]);
-  return { verdict: found.verdict === 'gave-up' ? 'inconclusive' : found.verdict, explanation: explainVerdict(found) };
+  const verdict = found.verdict === 'gave-up' ? 'inconclusive' : found.verdict;
+  const result = { verdict, explanation: explainVerdict(found) } as const;
+  return verdict === 'linearizable' ? result : withEvidence(result, 'history.txt', { ...found, history });
 }
 
 function waitOptions({ timeout }: MatcherOptions = {}): WaitOptions {
@@ -50,7 +53,11 @@ async function within(wait: Promise<unknown>, otherwise: string): Promise<Matche
     await wait;
     return { pass: true, message: () => otherwise };
   } catch (error) {
-    return { pass: false, message: () => (error instanceof Error ? error.message : String(error)) };
+    return {
+      pass: false,
+      message: () => (error instanceof Error ? error.message : String(error)),
+      ...evidenceOf(error),
+    };
   }
 }
 
@@ -63,7 +70,8 @@ export const expect: Expect<ClusterMatchers & HistoryMatchers> = playwright.expe
   toAgree: (cluster: AnyCluster, options?: MatcherOptions) =>
     within(cluster.untilConverged(waitOptions(options)), 'the members agree'),
   toBeLinearizable(this: { readonly isNot: boolean }, history: AnyHistory) {
-    const { verdict, explanation } = checkHistory(history);
-    return { pass: verdict === 'inconclusive' ? this.isNot : verdict === 'linearizable', message: () => explanation };
+    const found = checkHistory(history);
+    const pass = found.verdict === 'inconclusive' ? this.isNot : found.verdict === 'linearizable';
+    return { pass, message: () => found.explanation, ...evidenceOf(found) };
   },
 });

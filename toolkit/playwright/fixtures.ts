@@ -10,7 +10,8 @@ import type {
 import type { KeyValueOutput } from '../linearizability/key-value-model.ts';
 import type { RegisterCommand, Registers } from '../simulation/clients/register-machine.ts';
 import type { WaitOptions } from '../testing/cluster.ts';
-import { attachDiagnostics, attachScreenshots, snapshotPages } from './attachments.ts';
+import { collectEvidence } from '../testing/evidence.ts';
+import { attachDiagnostics, attachScreenshots, snapshotPages, writeEvidence } from './attachments.ts';
 import { BrowserPool } from './browser.ts';
 import { TabCluster } from './cluster.ts';
 import { playwright } from './installed-playwright.ts';
@@ -76,6 +77,9 @@ const storageStateWarning =
   'the option `storageState` does not apply to the members of a cluster, because it would sign them all in as one ' +
   'user. Pass `storageState: true` to `cluster` to apply it, or `false` to hide this warning';
 
+/** The fixture's own timeout. That of a short test would end before the report of a hung page is written. */
+const teardownMs = 300_000;
+
 /** Playwright's `test`, extended with the `cluster` fixture. */
 export const test: TestType<
   PlaywrightTestArgs & PlaywrightTestOptions & ClusterFixtures,
@@ -89,57 +93,65 @@ export const test: TestType<
     },
     { scope: 'worker' },
   ],
-  cluster: async (
-    {
-      clusterBrowsers: browsers,
-      browserName,
-      launchOptions,
-      connectOptions,
-      video,
-      screenshot,
-      contextOptions: explicitOptions,
-      _combinedContextOptions: contextOptions,
-    },
-    use,
-    testInfo,
-  ) => {
-    testInfo.skip(
-      browserName !== 'chromium',
-      `the \`cluster\` fixture needs Chromium, but this project uses ${browserName}`,
-    );
-    const opened: TabCluster<never, never, never>[] = [];
-    const open = async (
-      options: ClusterOptions<never, never, never> = {},
-    ): Promise<TabCluster<never, never, never>> => {
-      const configured = { ...explicitOptions, ...testInfo.project.use };
-      for (const name of ignoredOptions(contextOptions, { launchOptions, connectOptions, video }, configured)) {
-        warn(testInfo, `the option \`${name}\` does not apply to the members of a cluster`);
-      }
-      if (options.storageState === undefined && !isEmptyState(contextOptions.storageState)) {
-        warn(testInfo, storageStateWarning);
-      }
-      const cluster = await TabCluster.prepare(options, {
-        browsers,
-        // Playwright's 0 means no timeout, as with `--debug`.
-        timeoutMs: testInfo.timeout === 0 ? Infinity : testInfo.timeout / 2,
-        step: (name, act) => playwright.test.step(name, act),
-        contextOptions,
-        warn: (message) => warn(testInfo, message),
-        pageOpened: (page) => skipDefaultScreenshot(page, testInfo),
-      });
-      opened.push(cluster);
-      await cluster.begin();
-      return cluster;
-    };
-    await use(open as unknown as OpenCluster);
-    for (const [i, cluster] of opened.entries()) {
+  cluster: [
+    async (
+      {
+        clusterBrowsers: browsers,
+        browserName,
+        launchOptions,
+        connectOptions,
+        video,
+        screenshot,
+        contextOptions: explicitOptions,
+        _combinedContextOptions: contextOptions,
+      },
+      use,
+      testInfo,
+    ) => {
+      testInfo.skip(
+        browserName !== 'chromium',
+        `the \`cluster\` fixture needs Chromium, but this project uses ${browserName}`,
+      );
+      const opened: TabCluster<never, never, never>[] = [];
+      const open = async (
+        options: ClusterOptions<never, never, never> = {},
+      ): Promise<TabCluster<never, never, never>> => {
+        const configured = { ...explicitOptions, ...testInfo.project.use };
+        for (const name of ignoredOptions(contextOptions, { launchOptions, connectOptions, video }, configured)) {
+          warn(testInfo, `the option \`${name}\` does not apply to the members of a cluster`);
+        }
+        if (options.storageState === undefined && !isEmptyState(contextOptions.storageState)) {
+          warn(testInfo, storageStateWarning);
+        }
+        const cluster = await TabCluster.prepare(options, {
+          browsers,
+          // Playwright's 0 means no timeout, as with `--debug`.
+          timeoutMs: testInfo.timeout === 0 ? Infinity : testInfo.timeout / 2,
+          step: (name, act) => playwright.test.step(name, act),
+          contextOptions,
+          warn: (message) => warn(testInfo, message),
+          pageOpened: (page) => skipDefaultScreenshot(page, testInfo),
+        });
+        opened.push(cluster);
+        await cluster.begin();
+        return cluster;
+      };
+      const takeEvidence = collectEvidence();
+      await use(open as unknown as OpenCluster);
+      const evidence = takeEvidence();
+      const hasFailed = testInfo.status !== testInfo.expectedStatus;
       try {
-        await attachScreenshots(cluster, testInfo, screenshot, i === 0 ? '' : `cluster-${i + 1}-`);
-        if (testInfo.status === testInfo.expectedStatus) continue;
-        await Promise.all([snapshotPages(cluster), attachDiagnostics(cluster, testInfo)]);
+        const files = hasFailed ? await writeEvidence(evidence, testInfo) : [];
+        for (const [i, cluster] of opened.entries()) {
+          const prefix = i === 0 ? '' : `cluster-${i + 1}-`;
+          await attachScreenshots(cluster, testInfo, screenshot, prefix);
+          if (hasFailed)
+            await Promise.all([snapshotPages(cluster), attachDiagnostics(cluster, testInfo, prefix, files)]);
+        }
       } finally {
-        await cluster.end();
+        for (const cluster of opened) await cluster.end();
       }
-    }
-  },
+    },
+    { timeout: teardownMs },
+  ],
 });

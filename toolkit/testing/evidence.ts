@@ -38,3 +38,9 @@ export function withEvidence<Failure extends object>(failure: Failure, fileName:
   addEvidenceFile(fileName, () => inspect(evidence, { ...unabridged, breakLength: 120 }));
   return Object.defineProperty(failure, 'evidence', { value: evidence, configurable: true });
 }
+
+/** Returns the `evidence` of an error or a verdict, if it has any, for spreading into whatever wraps it. */
+export function evidenceOf(failure: unknown): { readonly evidence?: unknown } {
+  const { evidence } = Object(failure) as { readonly evidence?: unknown };
+  return evidence === undefined ? {} : { evidence };
+}
