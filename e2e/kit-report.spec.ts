@@ -45,9 +45,10 @@ test('a failed test reports killed, reloaded and frozen members, with commands, 
     await group.until('all vote', ({ member }) => member.members.filter(({ kind }) => kind === 'voter').length === 3);
     await group.untilConverged();
     await group.kill(a);
-    await group.untilLeader();
+    await group.untilLeader(undefined, { timeoutMs: 30_000 });
     await c.evaluate((own) => own.propose({ key: 'own', input: { operation: 'put', value: 1 } }));
     await b.crash();
+    await c.propose({ key: 'late', input: { operation: 'put', value: 1 } }, { timeoutMs: 100 }).catch(() => {});
     await c.freeze();
     expect([{ client: 1, key: 'x', input: { operation: 'get', value: null }, output: 7, invoked: 1, returned: 2 }])
       .toBeLinearizable();`,
@@ -67,6 +68,7 @@ test('a failed test reports killed, reloaded and frozen members, with commands, 
   expect(starts.length).toBeGreaterThan(3);
   const notes = records.flatMap((record) => (record.name === 'Note' ? [record.text] : [])).join('\n');
   expect(notes).toMatch(/page of a was killed.*"note".*reload b.*kill the browser of a.*"own".*crash b.*freeze c/s);
+  expect(notes).toMatch(/proposal c1: .*"late".*proposal c1 \S+ \([A-Z_]+\)/s);
   expect(notes).not.toMatch(/did not respond|not recorded/);
 
   await page.goto(pathToFileURL(report).href);

@@ -185,6 +185,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
       timeoutMs: () => this.timeoutMs,
       enter,
       interruptions,
+      timeline: timelineOf(this),
       strike: (what, act) => interruptions.during(() => this.step(what, act)),
       inflict: (what, begin) => this.inflict(what, begin),
       disconnect: () => this.disconnect(member),

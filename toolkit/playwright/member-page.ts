@@ -4,6 +4,7 @@ import { RaftError } from '../../src/errors.ts';
 import type { HostId } from '../../src/ids.ts';
 import type { Fault, Undo } from '../testing/cluster.ts';
 import type { Interruptions } from '../testing/interruptions.ts';
+import type { Timeline } from '../testing/timeline.ts';
 import { readTrace } from './agent.ts';
 import { clearStorage, crashRenderer, type TestBrowser } from './browser.ts';
 import { beforeDeadline, pageTimeoutMs, waitUntil } from './deadline.ts';
@@ -35,6 +36,7 @@ export interface TabMemberInit {
   /** Performs the user steps that precede opening the group, such as signing in. */
   readonly enter: Enter;
   readonly interruptions: Interruptions;
+  readonly timeline: Timeline;
   /** Runs a one-off action, such as a crash or reload, as a named step of the test report. */
   readonly strike: (name: string, act: () => Promise<void>) => Promise<void>;
   /** Injects a lasting fault as a named step of the test report. `begin` starts it and returns its undo function. */

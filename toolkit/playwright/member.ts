@@ -15,6 +15,7 @@ import { MemberFaults } from './member-faults.ts';
 import { MemberPage, type TabMemberInit } from './member-page.ts';
 import type { JoinOptions } from './options.ts';
 import type { PageGroups } from './page-groups.ts';
+import { preview } from './pages/preview.ts';
 import type { GroupCalls, MembersCall, OpenedGroup, PageFaults, ReportedGroup, TracePart } from './pages/protocol.ts';
 import { reportedAs } from './reporting.ts';
 
@@ -24,6 +25,7 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
   readonly #init: TabMemberInit;
   readonly #page: MemberPage;
   readonly #faults: MemberFaults;
+  #proposals = 0;
   /** The invite and `enter` function that this member's page uses. Changes take effect at the next page load. */
   entry: JoinOptions = {};
   /** The member's host id, as other members see it in `diagnose()`. It may change when the page reloads. */
@@ -149,8 +151,20 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
 
   async propose(command: Command, options: Omit<CommandOptions, 'signal'> = {}): Promise<Result> {
     const timed = this.#within(options);
-    await this.#page.untilReady(timed.timeoutMs);
-    return (await this.#call(timed.timeoutMs, 'propose', command, timed)) as Result;
+    const { timeline } = this.#init;
+    const title = `proposal ${this.name}${++this.#proposals}`;
+    timeline.record('command', this.name, `${title}: ${preview(command)}`);
+    try {
+      await this.#page.untilReady(timed.timeoutMs);
+      const result = await this.#call(timed.timeoutMs, 'propose', command, timed);
+      timeline.record('result', this.name, `${title} done: ${preview(result)}`);
+      return result as Result;
+    } catch (error) {
+      const ending =
+        error instanceof RaftError ? `${error.outcome} (${error.code}): ${error.message}` : `failed: ${String(error)}`;
+      timeline.record('result', this.name, `${title} ${ending}`);
+      throw error;
+    }
   }
 
   async read(options: { readonly timeoutMs?: number } = {}): Promise<State> {

@@ -38,7 +38,9 @@ export function formatReportPage({ title, errors, members, record, files }: Fail
   const hidden = record.events.length - shown.length;
   if (hidden > 0) omissions.push(`The first ${hidden} rows are only in the trace.`);
   if (errors.length > maxErrors) omissions.push(`Only the first ${maxErrors} of ${errors.length} errors are shown.`);
-  omissions.push('Long values end with “…”. Reads, and clicks outside the `act` of `runChaos`, have no rows.');
+  omissions.push(
+    'Long values end with “…”. Reads, clicks outside `runChaos`, and a page’s own commands that never reached the log have no rows.',
+  );
   const start = startOf(record);
   const rows = shown.map(({ at, kind, member, text }) => {
     const cells = [((at - start) / 1000).toFixed(3), member ?? '', kind, text];
@@ -63,7 +65,7 @@ ${errors
 <h2>Not on this page</h2>
 <ul>${omissions.map((omission) => `<li>${escaped(omission)}</li>`).join('')}</ul>
 <h2 id="timeline">Timeline</h2>
-<p>An entry is a command in the log. It stands where a member first applied it, with the member that proposed it.</p>
+<p>A proposal is a call by the test. An entry is a command in the log, at the time when it was first applied.</p>
 <table>
 <tr><th>Seconds</th><th>Member</th><th>Kind</th><th>Event</th></tr>
 ${rows.join('\n')}

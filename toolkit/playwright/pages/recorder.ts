@@ -6,6 +6,7 @@ import type { TraceEvent } from '../../../src/core/trace.ts';
 import type { Index } from '../../../src/core/types.ts';
 import type { Group } from '../../../src/group/group.ts';
 import { eventRecord, formatRecord } from '../../trace/records.ts';
+import { preview } from './preview.ts';
 import type { CommandRange, TracedCommand, TracePart } from './protocol.ts';
 
 type AnyGroup = Group<unknown, unknown, unknown>;
@@ -19,8 +20,6 @@ const commandsMs = 10;
 const sendingIntervalMs = 1000;
 /** If commands are applied faster than they are sent, the older ones are skipped. */
 const maxCommandBacklog = 2000;
-const maxPreviewLength = 300;
-const maxPreviewValues = 100;
 
 export class Recorder {
   readonly #now: () => number;
@@ -104,18 +103,4 @@ export class Recorder {
       return null;
     }
   }
-}
-
-/** Formats the start of a value, without visiting all of a large one. */
-function preview(value: unknown): string {
-  if (value === undefined) return 'nothing';
-  let visited = 0;
-  const text = JSON.stringify(value, (_key, part: unknown) => {
-    if (++visited > maxPreviewValues) return '…';
-    if (part instanceof Uint8Array) return `(${part.length} bytes)`;
-    const isBeyondJson = typeof part === 'bigint' || (typeof part === 'number' && !Number.isFinite(part));
-    if (isBeyondJson) return String(part);
-    return typeof part === 'string' ? part.slice(0, maxPreviewLength) : part;
-  });
-  return text.length > maxPreviewLength ? `${text.slice(0, maxPreviewLength)}…` : text;
 }

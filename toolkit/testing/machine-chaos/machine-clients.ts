@@ -4,10 +4,8 @@ import type { Index } from '../../../src/core/types.ts';
 import { RaftError } from '../../../src/errors.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { differenceOf } from '../../../src/machine/plain-difference.ts';
-import { shortText } from '../../linearizability/explanation.ts';
 import type { Cluster, ClusterMember } from '../cluster.ts';
 import type { Pace } from '../cluster-clients.ts';
-import { timelineOf } from '../timeline.ts';
 import type { LogRecorder } from './log-recorder.ts';
 import type { CallOutcome, MachineCall } from './machine-history.ts';
 
@@ -158,7 +156,7 @@ export class MachineClients<State, Command, Result> {
     random: Random,
     make: (source: CommandSource<State>) => Command,
   ): Promise<void> {
-    const { cluster, machine, recorder } = this.#init;
+    const { machine, recorder } = this.#init;
     const collected = await recorder.collect(member);
     const local = await outcomeOf(() => member.state());
     if (collected === null || local.kind !== 'done') return;
@@ -170,12 +168,8 @@ export class MachineClients<State, Command, Result> {
     const expiresInMs = random.below(4) === 0 ? random.below(500) : Infinity;
     const after = recorder.index;
     const invoked = ++this.#events;
-    const timeline = timelineOf(cluster);
     this.#proposed.push(command);
-    timeline.record('command', member.name, `proposal ${id}: ${shortText(command)}`);
     const outcome = await outcomeOf(() => member.propose(command, { timeoutMs, expiresInMs }));
-    const detail = outcome.kind === 'done' ? shortText(outcome.value) : outcome.message;
-    timeline.record('result', member.name, `proposal ${id} ${outcome.kind}: ${detail}`);
     const returned = ++this.#events;
     await this.#record(member, after, {
       kind: 'propose',
