@@ -21,6 +21,7 @@ import {
   type MemberReport,
   reloadGraceMs,
 } from './disagreement.ts';
+import { withEvidence } from './evidence.ts';
 
 /** How long a failed wait collects the members' states, in milliseconds. */
 const reportTimeoutMs = 5000;
@@ -447,7 +448,9 @@ export abstract class Cluster<
     }
     const names = namesOf(among);
     const title = hasEnded ? `${names} cannot agree` : `timed out after ${timeoutMs} ms waiting until ${names} agree`;
-    throw new Error([title, ...explainDisagreement(await this.#reports(among)), await this.describe()].join('\n\n'));
+    const members = await this.#reports(among);
+    const error = new Error([title, ...explainDisagreement(members), await this.describe()].join('\n\n'));
+    throw withEvidence(error, 'states.txt', { members });
   }
 
   /** Waits until the due changes of voters are applied. A fault may block them, so running out of time is no error. */
@@ -506,11 +509,15 @@ export abstract class Cluster<
     holds: (statuses: readonly GroupStatus[]) => Promise<boolean> | boolean,
     { timeoutMs = this.timeoutMs }: WaitOptions = {},
   ): Promise<void> {
+    let members: readonly object[] = [];
     const isMet = await this.poll(async () => {
       const statuses = await answers(among, (member) => this.statusOf(member));
+      members = statuses?.map((status, i) => ({ name: among[i]?.name, status })) ?? members;
       return statuses !== null && holds(statuses);
     }, timeoutMs);
-    if (!isMet) throw new Error(`timed out after ${timeoutMs} ms waiting until ${what}\n\n${await this.describe()}`);
+    if (isMet) return;
+    const error = new Error(`timed out after ${timeoutMs} ms waiting until ${what}\n\n${await this.describe()}`);
+    throw withEvidence(error, 'statuses.txt', { members });
   }
 
   /** Describes the cluster for debugging: one line per member, followed by the active faults. */

@@ -44,3 +44,9 @@ export function evidenceOf(failure: unknown): { readonly evidence?: unknown } {
   const { evidence } = Object(failure) as { readonly evidence?: unknown };
   return evidence === undefined ? {} : { evidence };
 }
+
+/** Gives an error the evidence of the error or verdict that it reports. */
+export function withEvidenceOf(cause: unknown, error: Error): Error {
+  const { evidence } = evidenceOf(cause);
+  return evidence === undefined ? error : Object.defineProperty(error, 'evidence', { value: evidence });
+}

@@ -4,8 +4,12 @@
  */
 import { milliseconds, object, oneOf, integerInRange } from '../../src/arguments.ts';
 import { seededRandom } from '../../src/core/random.ts';
+import { explainVerdict } from '../linearizability/explanation.ts';
+import { keyValueModel } from '../linearizability/key-value-model.ts';
+import { checkLinearizable } from '../linearizability/linearizability.ts';
 import { aPace, type Pace, realTime, type RegisterCluster, startClients } from './cluster-clients.ts';
 import { aCluster } from './cluster-arguments.ts';
+import { withEvidence } from './evidence.ts';
 import { type ClusterFault, clusterFaults, first, restore, sceneOf, type Strike } from './faults.ts';
 
 /** What the group is doing while a scenario's fault is active. */
@@ -119,8 +123,11 @@ export async function runScenario(
   await clients.stop();
   await cluster.untilConverged();
 
-  const verdict = clients.verdict();
-  if (verdict !== null) throw new Error(`${fault} while ${activity}: ${verdict}`);
+  const found = checkLinearizable(keyValueModel, clients.history);
+  if (found.verdict !== 'linearizable') {
+    const error = new Error(`${fault} while ${activity}: ${explainVerdict(found)}`);
+    throw withEvidence(error, 'history.txt', { ...found, history: clients.history });
+  }
   if (clients.done === before) throw new Error(`${fault} while ${activity}: no operation completed afterwards`);
   if (activity === 'transferring a snapshot' && !(await hasInstalledSnapshot(cluster.members.at(-1)))) {
     throw new Error(`${fault} while ${activity}: the new member did not receive a snapshot`);

@@ -230,6 +230,12 @@ describe('an invariant', () => {
     expect([...seen]).toEqual([0, ...history.log.map((_, i) => i + 1)]);
   });
 
+  test("gives the run's error the whole state and the shrunk commands", async () => {
+    const error = await check((state) => state !== 2).catch((thrown: unknown) => thrown);
+    expect(error).toHaveProperty('evidence.state', 2);
+    expect(error).toHaveProperty('evidence.shrunk.commands.length', 2);
+  });
+
   test.each<[string, (state: number) => unknown, RegExp]>([
     ['is false for one state', (state) => state !== 2, /seed 7.*after "buzz" at index.*false.*state: 2/s],
     ['throws', (state) => expect(state).toBeLessThan(2), /expected 2 to be less than 2/],

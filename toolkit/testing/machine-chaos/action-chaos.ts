@@ -2,6 +2,7 @@
 import { callOptions, validateFunction } from '../../../src/arguments.ts';
 import type { Cluster, ClusterMember } from '../cluster.ts';
 import { aCluster } from '../cluster-arguments.ts';
+import { withEvidenceOf } from '../evidence.ts';
 import { type ActionSource, Actors } from './actors.ts';
 import { checkMachineHistory } from './check-history.ts';
 import {
@@ -52,8 +53,9 @@ export async function runActionChaos(
     return {
       actors,
       conclude(report) {
-        const { verdict, explanation, leftOut: unchecked } = checkMachineHistory(report.history);
-        if (verdict !== 'linearizable') throw new Error(explanation);
+        const checked = checkMachineHistory(report.history);
+        const { verdict, explanation, leftOut: unchecked } = checked;
+        if (verdict !== 'linearizable') throw withEvidenceOf(checked, new Error(explanation));
         checkActionsCommitted(report.history, actors);
         const leftOut = [...actors.leftOut, ...unchecked];
         if (options.invariant === undefined) leftOut.push('no `invariant` checked the rules of the application');

@@ -5,6 +5,7 @@ import { quietWaitsMs } from '../busy-agreement.ts';
 import type { Cluster } from '../cluster.ts';
 import { aCluster } from '../cluster-arguments.ts';
 import { type Pace, realTime, type RegisterCluster } from '../cluster-clients.ts';
+import { withEvidenceOf } from '../evidence.ts';
 import type { ClusterFault } from '../faults.ts';
 import { injectFaults, type NemesisOptions, nemesisValidators, type Workload } from '../nemesis.ts';
 import type { Actors } from './actors.ts';
@@ -116,7 +117,7 @@ export async function runWorkload<Report>(
     actors?.abandon();
     const reasons = [cause instanceof Error ? cause.message : String(cause)];
     if (actors?.failure && actors.failure !== cause) reasons.push(`Before that, ${actors.failure.message}`);
-    throw new Error(`runChaos failed (seed ${seed}): ${reasons.join('\n\n')}`, { cause });
+    throw withEvidenceOf(cause, new Error(`runChaos failed (seed ${seed}): ${reasons.join('\n\n')}`, { cause }));
   }
 }
 
