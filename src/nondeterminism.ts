@@ -8,10 +8,13 @@ export const nondeterminismHint: string =
 /** Changes every unit of a date, from the year to the millisecond. */
 const shiftMs = 400 * 86_400_000 + 3_600_000 + 60_000 + 1_001;
 
-/** Runs a synchronous action during which `Date` reports a later time, unless the global is read-only. */
-export function withShiftedDate<Value>(action: () => Value): Value {
+/**
+ * Runs a synchronous action during which `Date` reports another time, unless the global is read-only.
+ * @param shift converts each reading of the clock. Default: adds about 400 days.
+ */
+export function withShiftedDate<Value>(action: () => Value, shift = (time: number): number => time + shiftMs): Value {
   const RealDate = Date;
-  const now = (): number => RealDate.now() + shiftMs;
+  const now = (): number => shift(RealDate.now());
   const shifted = new Proxy(RealDate, {
     construct: (target, given: readonly unknown[], subclass) =>
       Reflect.construct(target, given.length === 0 ? [now()] : given, subclass) as object,

@@ -23,6 +23,7 @@ import { differenceOf } from '../machine/plain-difference.ts';
 import type { ReducerMachine } from '../machine/reducer.ts';
 import { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import { type CommandPolicy, openCommandPolicy } from '../machine/command-policy.ts';
+import { findDateDependence } from './date-dependence.ts';
 
 /**
  * The kind of problem that `checkMachine` found.
@@ -80,12 +81,20 @@ interface Observation {
   readonly checksum: number | null;
 }
 
+/** An entry that was applied for the command at index `at`, and what it led to. */
+interface Step {
+  readonly entry: Entry;
+  readonly at: number;
+  readonly point: Observation;
+}
+
 /** The result of checking the commands with one assignment of authors. */
 interface Pass extends MachineReport {
   /** The indexes of the commands that were applied. */
   readonly applied: readonly number[];
   /** The reason for each rejected command, by its index. */
   readonly reasons: ReadonlyMap<number, string>;
+  readonly steps: readonly Step[];
 }
 
 const aHistory = validator('a non-empty array of commands', (given) => Array.isArray(given) && given.length > 0);
@@ -99,6 +108,8 @@ const aHistory = validator('a non-empty array of commands', (given) => Array.isA
  *
  * The members take turns. If a machine with `may` rejects a command, the check is repeated, and each command then comes
  * from a member from whom the machine accepts it. A console warning lists the commands that were never applied.
+ *
+ * A machine whose results differ only on another day, or across a deadline, also causes a console warning.
  * @throws RaftError INVALID_ARGUMENT if the machine is invalid or `commands` is empty
  */
 export function checkMachine<State, Command, Result>(
@@ -115,7 +126,8 @@ export function checkMachine<State, Command, Result>(
     .flatMap((pass) => pass.divergences)
     .filter(({ kind }, i, all) => all.findIndex((other) => other.kind === kind) === i)
     .sort((a, b) => a.at - b.at);
-  for (const warning of [describeUnapplied(commands, passes), describeNondeterminism(divergences)]) {
+  const nondeterminism = describeNondeterminism(divergences) ?? describeDateDependence(machine, passes);
+  for (const warning of [describeUnapplied(commands, passes), nondeterminism]) {
     // oxlint-disable-next-line no-console -- tests compare whole reports, so a report cannot have further fields
     if (warning !== null) console.warn(`flotilla: checkMachine: the machine ${machine.name} ${warning}`);
   }
@@ -141,6 +153,56 @@ function describeNondeterminism(divergences: readonly Divergence[]): string | nu
   return `is not deterministic: ${found.what} differs between two runs of commands[${found.at}]. ${nondeterminismHint}`;
 }
 
+/** This is no divergence, because tests that have always passed with such a machine would begin to fail. */
+function describeDateDependence<State, Command, Result>(
+  machine: MachineDefinition<State, Command, Result>,
+  passes: readonly Pass[],
+): string | null {
+  for (const { steps } of passes) {
+    const found = findDateDependence(() => differenceOfReplay(machine, steps), startTime);
+    if (found === null) continue;
+    return (
+      `is not deterministic, because it reads today's date: ${found}. A member that applies the command later ` +
+      'would diverge. Replace `Date.now()` and `new Date()` with `context.wallTime` or `context.time`'
+    );
+  }
+  return null;
+}
+
+/** Applies the steps to a new replica, and describes the first one that ends differently. */
+function differenceOfReplay<State, Command, Result>(
+  machine: MachineDefinition<State, Command, Result>,
+  steps: readonly Step[],
+): string | null {
+  let place = 'its creation';
+  try {
+    const replica = newReplica(machine);
+    for (const { entry, at, point } of steps) {
+      place = `commands[${at}]`;
+      const outcome = outcomeOf(machine, replica, { ...entry, data: entry.data.slice() });
+      const checksum = point.checksum === null ? null : checksumOf(replica.snapshot());
+      const what = differenceOfPoints(point, { ...outcome, checksum });
+      if (what !== null) return `${what} differs after ${place}`;
+    }
+    return null;
+  } catch (cause) {
+    return `${place} fails (${String(cause)})`;
+  }
+}
+
+/** Applies an entry to a replica, and observes all but its snapshot. */
+function outcomeOf<State, Command, Result>(
+  machine: MachineDefinition<State, Command, Result>,
+  replica: ReplicatedMachine<State, Command, Result>,
+  entry: Entry,
+): Omit<Observation, 'checksum'> {
+  const effect = replica.apply(entry, 'device');
+  const verdict = effect?.kind === 'effect' ? effect.verdict : null;
+  const isReducer = (machine as Partial<ReducerMachine<State, Command, Result>>).apply !== undefined;
+  const due = replica.nextDue.kind === 'scheduled' ? replica.nextDue : null;
+  return { verdict, state: isReducer ? replica.state : null, due };
+}
+
 /** @param authors with `permitted`, a command that would be rejected comes from another member, if that helps */
 function checkPass<State, Command, Result>(
   machine: MachineDefinition<State, Command, Result>,
@@ -164,17 +226,14 @@ function checkPass<State, Command, Result>(
   const pointAfter = (replica: ReplicatedMachine<State, Command, Result>, entry: Entry, at: number): Observation => {
     // Pass a copy: a byte machine receives a view into the log, and the comparison below detects writes to it.
     const data = entry.data.slice();
-    const effect = replica.apply({ ...entry, data }, 'device');
+    const outcome = outcomeOf(machine, replica, { ...entry, data });
     note('in-place', at, differenceOf(entry.data, data) === null ? null : 'command');
-    const verdict = effect?.kind === 'effect' ? effect.verdict : null;
-    const state = reducer.apply === undefined ? null : replica.state;
-    const due = replica.nextDue.kind === 'scheduled' ? replica.nextDue : null;
-    return { verdict, state, due, checksum: attempt(at, 'state', () => checksumOf(replica.snapshot())) };
+    return { ...outcome, checksum: attempt(at, 'state', () => checksumOf(replica.snapshot())) };
   };
   const history = new History(machine);
   const straight = newReplica(machine);
   let restored = newReplica(machine);
-  const steps: { readonly entry: Entry; readonly at: number; readonly point: Observation }[] = [];
+  const steps: Step[] = [];
   const run = (entry: Entry, at: number, command: Command | null, context: ApplyContext): Observation => {
     note('in-place', at, changedInPlace(reducer, straight.state, command, context));
     if (reducer.apply !== undefined) {
@@ -238,7 +297,7 @@ function checkPass<State, Command, Result>(
   const again = newReplica(machine);
   for (const { entry, at, point } of steps) note('again', at, differenceOfPoints(point, pointAfter(again, entry, at)));
   const rejected = steps.filter(({ point }) => isRejected(point.verdict)).length;
-  return { rejected, divergences: [...found.values()], applied, reasons };
+  return { rejected, divergences: [...found.values()], applied, reasons, steps };
 }
 
 /** Creates log entries for the commands, with one session for each member. */

@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Table } from '../../src/encoding/immutable-sorted-map.ts';
 import { defineByteMachine } from '../../src/machine/define-byte-machine.ts';
 import { checkMachine, type MachineReport } from '../../src/machines/check-machine.ts';
@@ -177,6 +177,76 @@ describe('checkMachine', () => {
   test('rejects an empty list of commands', () => {
     const machine = defineMachine({ name: 'none', initial: 0, apply: (state) => ({ state, result: 0 }) });
     expect(() => checkMachine(machine, [])).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }));
+  });
+});
+
+describe.each(['real', 'fake'])("a reducer and today's date, with %s timers", (timers) => {
+  beforeEach(() => {
+    if (timers === 'fake') vi.useFakeTimers({ now: Date.UTC(2030, 5, 12, 12) });
+    onTestFinished(() => void vi.useRealTimers());
+  });
+
+  const hourMs = 3_600_000;
+  const after = (deadline: number) => (): boolean => Date.now() > deadline;
+  const range = (length: number): number[] => Array.from({ length }, (_, i) => i);
+
+  test.each<[string, () => () => unknown]>([
+    ['the date', () => () => new Date().toDateString()],
+    ['the year', () => () => new Date().getFullYear()],
+    ['the result of `Date()`', () => () => Date().slice(0, 15)],
+    ['a deadline in an hour', () => after(Date.now() + hourMs)],
+    ['a deadline an hour ago', () => after(Date.now() - hourMs)],
+    ['a deadline in the year 9999', () => after(Date.UTC(9999, 11))],
+    ['a deadline in the year 1900', () => after(Date.UTC(1900, 0))],
+  ])('warns of %s, and keeps the report and `Date`', (_, reader) => {
+    const before = [Date, Date.prototype.constructor];
+    const read = reader();
+    expect(keeping((state) => add(state, read()))).toEqual({ rejected: 0, divergences: [] });
+    expect(warnings).toEqual([expect.stringContaining("today's date: state.items[0] differs after commands[0] if")]);
+    expect([Date, Date.prototype.constructor]).toEqual(before);
+  });
+
+  test('warns of a rule for any one weekday or month', () => {
+    for (const day of range(7)) keeping((state) => add(state, new Date().getDay() === day));
+    for (const month of range(12)) keeping((state) => add(state, new Date().getMonth() === month));
+    expect(warnings).toHaveLength(7 + 12);
+  });
+
+  test('warns of a command that is rejected after a deadline', () => {
+    const isLate = after(Date.now() + hourMs);
+    const report = keeping((state, command) => {
+      if (command === 'c' && isLate()) throw new Error('too late');
+      return add(state, command);
+    });
+    expect(report).toEqual({ rejected: 0, divergences: [] });
+    expect(warnings).toEqual([expect.stringContaining('commands[2]')]);
+  });
+
+  test('warns of a byte machine that fails on another day, and restores `Date`', () => {
+    const before = Date;
+    const isLate = after(Date.now() + hourMs);
+    const create = () => {
+      if (isLate()) throw new Error('expired');
+      return { state: null, apply: () => Uint8Array.of(), snapshot: () => [], restore: () => undefined };
+    };
+    expect(checkMachine(defineByteMachine({ name: 'trial', create }), [Uint8Array.of(1)]).divergences).toEqual([]);
+    expect(warnings).toEqual([expect.stringContaining('expired')]);
+    expect(Date).toBe(before);
+  });
+
+  test('accepts dates from the context or the command, and a reading of the clock that has no effect', () => {
+    const logged: Date[] = [];
+    const machine = defineMachine({
+      name: 'diary',
+      initial: [] as unknown[],
+      apply(state, due: Date, { time, wallTime }) {
+        logged.push(new Date());
+        const entry = [new Date(time), new Date(wallTime).getDay(), new Date(due), due instanceof Date];
+        return { state: [...state, entry], result: wallTime > due.getTime() };
+      },
+    });
+    expect(checkMachine(machine, [new Date(0), new Date(2040, 0)]).divergences).toEqual([]);
+    expect(warnings).toEqual([]);
   });
 });
 
