@@ -135,6 +135,11 @@ export async function clearStorage({ storage }: TestBrowser, origin: string): Pr
   await storage.send('Storage.clearDataForOrigin', { origin, storageTypes: 'all' });
 }
 
+/** Unregisters the service workers of an origin, and keeps its other data. */
+export async function removeServiceWorkers({ storage }: TestBrowser, origin: string): Promise<void> {
+  await storage.send('Storage.clearDataForOrigin', { origin, storageTypes: 'service_workers' });
+}
+
 /** Sets up each new browser connection before any page is opened. */
 type Prepare = (browser: TestBrowser) => Promise<void>;
 

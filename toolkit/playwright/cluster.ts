@@ -18,9 +18,10 @@ import { Interruptions } from '../testing/interruptions.ts';
 import { timelineOf } from '../testing/timeline.ts';
 import { voterOptionValidators } from '../testing/voter-options.ts';
 import type { BrowserProfile } from './browser.ts';
+import { BuildProxy, readBuilds } from './build-proxy.ts';
 import { type ClusterRecord, formatTrace, recordOf } from './cluster-record.ts';
 import { beforeDeadline, pageTimeoutMs } from './deadline.ts';
-import { TabMember } from './member.ts';
+import { checkLoadOptions, TabMember } from './member.ts';
 import { PageGroups, validateSelector } from './page-groups.ts';
 import {
   announceName,
@@ -34,6 +35,7 @@ import {
   applicationUrl,
   type ClusterOptions,
   type ClusterSurroundings,
+  inMemoryWarnings,
   isLocalhost,
   type JoinOptions,
   onSubdomain,
@@ -74,6 +76,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
   readonly #surroundings: ClusterSurroundings;
   readonly #signaling: SignalingUnderTest;
   readonly #pages: PageServer | null;
+  readonly #builds: BuildProxy | null;
   readonly #hook: string;
   readonly #profiles: BrowserProfile[] = [];
   /** The members that are disconnected from all hosts. A member is listed once per active fault. */
@@ -87,6 +90,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
     parts: {
       readonly signaling: SignalingUnderTest;
       readonly pages: PageServer | null;
+      readonly builds: BuildProxy | null;
       readonly hook: string;
       readonly process: ServerProcess | null;
     },
@@ -97,6 +101,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
     this.#surroundings = surroundings;
     this.#signaling = parts.signaling;
     this.#pages = parts.pages;
+    this.#builds = parts.builds;
     this.#hook = parts.hook;
     this.#process = parts.process;
     this.server = new TabServer({
@@ -117,12 +122,15 @@ export class TabCluster<State, Command, Result> extends Cluster<
     object(voterOptionValidators)({ voterPolicy: options.voterPolicy, phones: options.phones });
     if (options.earlyCommit !== undefined) flag(options.earlyCommit, 'earlyCommit');
     const server = readServerOption(options.server);
-    const servesPage = server !== null && ('command' in server || server.files !== undefined);
-    if (options.server === 'external' && options.url === undefined) {
+    const builds = options.builds === undefined ? null : readBuilds(options.builds);
+    const servesPage = builds !== null || (server !== null && ('command' in server || server.files !== undefined));
+    if (options.server === 'external' && options.url === undefined && builds === null) {
       throw invalid("{ server: 'external' } needs the `url` of a page that uses that server");
     }
     const isBuiltIn = options.url === undefined && !servesPage;
     if (!isBuiltIn) for (const warning of ownPageWarnings(options)) surroundings.warn?.(warning);
+    const { machines } = options as { readonly machines?: unknown };
+    for (const warning of inMemoryWarnings('cluster', { machines })) surroundings.warn?.(warning);
     const [signaling, pages, hook] = await Promise.all([
       SignalingUnderTest.start(),
       isBuiltIn ? servePage() : null,
@@ -131,6 +139,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
     return new TabCluster(options, surroundings, {
       signaling,
       pages,
+      builds: builds && (await BuildProxy.start(builds)),
       hook,
       process: server && new ServerProcess(server),
     });
@@ -153,9 +162,10 @@ export class TabCluster<State, Command, Result> extends Cluster<
 
   /**
    * Adds a member, and resolves when it has joined.
-   * @param entry overrides the invite or the `enter` function for this member
+   * @param entry overrides the invite, the build or the `enter` function for this member
    */
-  override join(entry: JoinOptions = {}): Promise<Member<State, Command, Result>> {
+  override async join(entry: JoinOptions = {}): Promise<Member<State, Command, Result>> {
+    checkLoadOptions('join', entry, { builds: this.#builds, warn: (message) => this.#surroundings.warn?.(message) });
     const member = this.addMember();
     member.entry = entry;
     return this.admit(member);
@@ -173,6 +183,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
         ...(this.server.address && { server: this.server.address }),
       }),
       address: (to) => this.#urlOf(member, this.#applicationUrl(to)).href,
+      builds: this.#builds,
       groups: new PageGroups({
         selector,
         preferredMachine: machine?.name,
@@ -196,11 +207,13 @@ export class TabCluster<State, Command, Result> extends Cluster<
   /** The project's `baseURL`. Like Playwright, the cluster ignores one that is not a URL, such as an empty string. */
   get #baseUrl(): string | undefined {
     const given = this.#surroundings.contextOptions?.baseURL;
-    return given !== undefined && URL.canParse(given) ? given : undefined;
+    return given !== undefined && URL.canParse(given) ? given : this.#builds?.serverOf().href;
   }
 
   #applicationUrl(to: PageAddress): URL {
-    const served = this.#pages === null && { url: `http://localhost:${this.#process?.port}/` };
+    const served = this.#pages === null && {
+      url: this.#builds?.serverOf().href ?? `http://localhost:${this.#process?.port}/`,
+    };
     const options = { ...this.#options, ...(this.#options.url === undefined && served) };
     return applicationUrl(options as ClusterOptions<never, never, never>, this.#pages?.url ?? '', this.#baseUrl, to);
   }
@@ -208,8 +221,10 @@ export class TabCluster<State, Command, Result> extends Cluster<
   /** Moves a URL of the application to the origin of a member. */
   #urlOf(member: Member<State, Command, Result>, url: URL): URL {
     const { isolation } = this.#options;
-    if (isolation === 'browser') return url;
-    return onSubdomain(url, `${isolation === 'none' ? 'all' : member.name}-${this.#profileOf(member).uses}`);
+    if (isolation === 'browser' && this.#builds === null) return url;
+    // The server of the builds tells the members apart by their subdomains.
+    const address = this.#builds === null ? url : new URL(this.#builds.origin + url.pathname + url.search + url.hash);
+    return onSubdomain(address, `${isolation === 'none' ? 'all' : member.name}-${this.#profileOf(member).uses}`);
   }
 
   /** Applies the project's options to a member's new page. */
@@ -400,6 +415,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
       );
     } finally {
       this.#pages?.close();
+      this.#builds?.close();
       await Promise.all([this.#signaling.close(), this.#process?.remove()]);
     }
   }

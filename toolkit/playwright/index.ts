@@ -14,7 +14,7 @@ export {
   type ServerLed,
 } from './fixtures.ts';
 export type { TabCluster } from './cluster.ts';
-export type { ClusterOptions, Enter, JoinOptions, PageAddress } from './options.ts';
+export type { ClusterOptions, Enter, JoinOptions, LoadOptions, PageAddress } from './options.ts';
 export type { GroupSelector } from './page-groups.ts';
 export type { TabMember } from './member.ts';
 export type { ServeOptions, ServerCommand, ServerOption } from './server-options.ts';

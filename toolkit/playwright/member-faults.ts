@@ -33,6 +33,11 @@ export class MemberFaults {
     return this.#page.sentFaults;
   }
 
+  /** Lets an offline member download its page, as a reopened one can. `announced` takes it offline again. */
+  async allowDownload(): Promise<void> {
+    if (this.#isOffline) await this.#emulateOffline(false);
+  }
+
   async setFaults(faults: PageFaults): Promise<void> {
     if (!this.#page.isOpen || isDeepStrictEqual(this.#page.sentFaults, faults)) return;
     this.#page.sentFaults = faults;

@@ -6,7 +6,8 @@ import type { Fault, Undo } from '../testing/cluster.ts';
 import type { Interruptions } from '../testing/interruptions.ts';
 import type { Timeline } from '../testing/timeline.ts';
 import { readTrace } from './agent.ts';
-import { clearStorage, crashRenderer, type TestBrowser } from './browser.ts';
+import { clearStorage, crashRenderer, removeServiceWorkers, type TestBrowser } from './browser.ts';
+import type { BuildProxy } from './build-proxy.ts';
 import { beforeDeadline, pageTimeoutMs, waitUntil } from './deadline.ts';
 import { MemberTrace } from './member-trace.ts';
 import type { Enter, JoinOptions, PageAddress } from './options.ts';
@@ -23,6 +24,8 @@ export interface TabMemberInit {
   readonly group: () => PageAddress;
   /** Returns the URL of the member's page for the given group. */
   readonly address: (to: PageAddress) => string;
+  /** The server of the cluster's `builds`; null if it has none. */
+  readonly builds: BuildProxy | null;
   readonly groups: PageGroups;
   /** The name of the machine whose group the page is expected to open, if known. */
   readonly preferredMachine: string | undefined;
@@ -142,7 +145,15 @@ export class MemberPage {
     const browser = await this.responds(`the browser of ${this.#name} has started`, this.#init.browser());
     await this.responds(`the window of ${this.#name} has opened`, this.#openWindow(browser));
     const { page } = this.opened;
-    await this.#load(() => page.goto(this.#address));
+    await this.#load(() => this.#navigate(page));
+  }
+
+  /** Loads the member's build into a blank page. */
+  async #navigate(page: Page): Promise<void> {
+    const isOtherBuild = this.#init.builds?.deploy(this.origin, this.#entry().build);
+    // A service worker could answer with the previous build, and the test would pass without a deployment.
+    if (isOtherBuild === true) await removeServiceWorkers(await this.#init.browser(), this.origin);
+    await page.goto(this.#address);
   }
 
   async #openWindow(browser: TestBrowser): Promise<void> {
@@ -231,14 +242,16 @@ export class MemberPage {
     return this.#init.strike(name, () => this.responds(`"${name}" is done`, act()));
   }
 
-  reload(): Promise<void> {
+  /** @param whileBlank runs between the old document and the new one */
+  reload(whileBlank?: () => Promise<void>): Promise<void> {
     return this.#init.strike(`reload ${this.#name}`, async () => {
       await this.#keepTrace();
       const { page } = this.opened;
       await this.#load(async () => {
         // Navigate instead of reloading: the URL may now include the group's invite.
         await page.goto('about:blank');
-        await page.goto(this.#address);
+        await whileBlank?.();
+        await this.#navigate(page);
       });
     });
   }

@@ -1,5 +1,6 @@
 /** A cluster member in a real tab, as a test sees it. Forwards group calls to its page. */
 import type { Frame, Page } from 'playwright';
+import { invalid } from '../../src/arguments.ts';
 import { RaftError } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
 import type { GroupMetrics } from '../../src/group/metrics.ts';
@@ -13,11 +14,28 @@ import type { RecordedMember } from './cluster-record.ts';
 import { beforeDeadline, pageTimeoutMs } from './deadline.ts';
 import { MemberFaults } from './member-faults.ts';
 import { MemberPage, type TabMemberInit } from './member-page.ts';
-import type { JoinOptions } from './options.ts';
+import { inMemoryWarnings, type JoinOptions, type LoadOptions } from './options.ts';
 import type { PageGroups } from './page-groups.ts';
 import { preview } from './pages/preview.ts';
 import type { GroupCalls, MembersCall, OpenedGroup, PageFaults, ReportedGroup, TracePart } from './pages/protocol.ts';
 import { reportedAs } from './reporting.ts';
+
+/**
+ * Warns of the options of a call that work only in memory, and returns the build that it names.
+ * @throws RaftError INVALID_ARGUMENT if the cluster has no such build
+ */
+export function checkLoadOptions(
+  call: string,
+  options: LoadOptions,
+  { builds, warn }: Pick<TabMemberInit, 'builds' | 'warn'>,
+): string | undefined {
+  for (const warning of inMemoryWarnings(call, options)) warn(warning);
+  const { build } = options;
+  if (build === undefined) return undefined;
+  if (builds === null) throw invalid(`\`${call}({ build })\` needs the option \`builds\` of \`cluster\``);
+  builds.serverOf(build);
+  return build;
+}
 
 /** A member of a `TabCluster`: one real browser tab. */
 export class TabMember<State, Command, Result> implements ClusterMember<State, Command, Result> {
@@ -26,7 +44,7 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
   readonly #page: MemberPage;
   readonly #faults: MemberFaults;
   #proposals = 0;
-  /** The invite and `enter` function that this member's page uses. Changes take effect at the next page load. */
+  /** The invite, build and `enter` function that this member's page uses. Changes take effect at the next page load. */
   entry: JoinOptions = {};
   /** The member's host id, as other members see it in `diagnose()`. It may change when the page reloads. */
   host: HostId | null = null;
@@ -240,8 +258,18 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
     await this.#call(timed.timeoutMs, 'change', call, group.memberId, timed);
   }
 
-  reload(): Promise<void> {
-    return this.#page.reload();
+  /**
+   * Reloads the page, optionally with another of the cluster's `builds`. The member keeps its origin, storage and faults.
+   * @throws RaftError INVALID_ARGUMENT if the cluster has no such build
+   */
+  async reload(options?: LoadOptions): Promise<void> {
+    this.#selectBuild('reload', options);
+    await this.#page.reload(options?.build === undefined ? undefined : () => this.#faults.allowDownload());
+  }
+
+  #selectBuild(call: string, options: LoadOptions | undefined): void {
+    const build = checkLoadOptions(call, { ...options }, this.#init);
+    if (build !== undefined) this.entry = { ...this.entry, build };
   }
 
   close(): Promise<void> {
@@ -264,8 +292,10 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
     this.#page.end();
   }
 
-  reopen(): Promise<void> {
-    return this.#page.reopen();
+  /** Reopens a closed or crashed member, optionally with another of the cluster's `builds`. */
+  async reopen(options?: LoadOptions): Promise<void> {
+    this.#selectBuild('reopen', options);
+    await this.#page.reopen();
   }
 
   freeze(): Promise<Fault> {

@@ -29,6 +29,11 @@ export interface ClusterOptions<State, Command, Result, Count extends number = n
    */
   readonly url?: string | ((to: PageAddress) => string);
   /**
+   * The local servers of several builds of your application, by name: `{ old: 'http://localhost:4281', … }`. Members
+   * run the first, unless `join`, `reload` or `reopen` names another. Only the path, query and fragment of `url` apply.
+   */
+  readonly builds?: Readonly<Record<string, string>>;
+  /**
    * The server that hosts the group. `true` or `{ files, port, data, args }` starts `flotilla serve`, and
    * `{ command, port }` starts your own server. `external` uses the server that your page names, which is also what
    * happens without this option.
@@ -60,8 +65,14 @@ export interface ClusterOptions<State, Command, Result, Count extends number = n
 /** Drives a freshly loaded page up to the point where the application opens its group. */
 export type Enter = (page: Page, to: PageAddress) => Promise<void>;
 
+/** Options of a member's `reload` and `reopen`. */
+export interface LoadOptions {
+  /** Which of the cluster's `builds` the member runs from now on. Default: the same as before, or else the first. */
+  readonly build?: string;
+}
+
 /** Per-member overrides for `cluster.join`. */
-export interface JoinOptions {
+export interface JoinOptions extends LoadOptions {
   /** The invite to join with, such as the read-only one. Default: the first member's invite. */
   readonly invite?: string;
   /** Replaces the cluster's `enter` function for this member. */
@@ -107,6 +118,26 @@ export function ownPageWarnings(
       ([name, own]) =>
         `the option \`${name}\` applies only to the built-in page: pass \`${own}\` where your page opens its group`,
     );
+}
+
+const buildsAdvice =
+  'a page runs the machine that it was built with. To deploy another one, pass `builds` to `cluster`, and call ' +
+  '`reload({ build })` or `join({ build })`';
+
+/** What works in a browser instead of the options that `openCluster` and its members take in memory. */
+const inMemoryOptions = {
+  machine: buildsAdvice,
+  machines: buildsAdvice,
+  user: 'sign in with `enter`',
+  guest: 'pass it where your page opens its group',
+  earlyCommit: 'pass it where your page opens its group, or to `cluster` for the built-in page',
+};
+
+/** Returns a warning for each option of a call that works only in memory. */
+export function inMemoryWarnings(call: string, options: object): string[] {
+  return Object.entries(inMemoryOptions)
+    .filter(([name]) => Reflect.get(options, name) !== undefined)
+    .map(([name, advice]) => `\`${call}({ ${name} })\` has no effect in a browser: ${advice}`);
 }
 
 /**
