@@ -96,6 +96,7 @@ export class TestBrowser {
         this.context.waitForEvent('page'),
         this.#session.send('Target.createTarget', { url: 'about:blank', newWindow: true }),
       ]);
+      await endFocusEmulation(page);
       return page;
     };
     // Open windows one at a time: the `page` event does not identify the call that caused it.
@@ -119,6 +120,22 @@ export class TestBrowser {
   disconnect(): Promise<void> {
     return waitUntil('Playwright has saved the trace', this.context.close(), traceTimeoutMs);
   }
+}
+
+/** The internal members that lead to the DevTools session with which Playwright itself controls a page. */
+interface PageInternals {
+  readonly _connection?: {
+    toImpl?(page: Page): { delegate?: { _mainFrameSession?: { _client?: Pick<CDPSession, 'send'> } } } | undefined;
+  };
+}
+
+/**
+ * Since version 1.66, Playwright emulates focus despite `noDefaults`, which keeps a page visible. Only the session that
+ * began the emulation can end it. If these members are missing, `freeze` reports that the page keeps running.
+ */
+async function endFocusEmulation(page: Page): Promise<void> {
+  const session = (page as PageInternals)._connection?.toImpl?.(page)?.delegate?._mainFrameSession?._client;
+  await session?.send('Emulation.setFocusEmulationEnabled', { enabled: false });
 }
 
 /** Crashes the renderer of a page, which cannot shut down gracefully. Resolves when the browser reports the crash. */
