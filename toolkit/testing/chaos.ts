@@ -39,8 +39,8 @@ export function runChaos<State, Command, Result>(
  * Runs a chaos test through your application: injects random faults while `act` works in every member's page, and then
  * checks the recorded history against the reducer and `invariant`.
  * @throws RaftError INVALID_ARGUMENT if `machine` is not a reducer, or the group or a member runs another version
- * @throws Error with the seed, if an action fails, a state violates `invariant`, the members do not converge, the history
- *   is not linearizable, or the actions committed no command
+ * @throws Error with the seed, if an action fails, a state violates `invariant`, the members do not converge, the
+ *   history is not linearizable, or the actions committed no command
  */
 export function runChaos<State, Command, Result, Member extends ClusterMember<State, Command, Result>>(
   cluster: Cluster<State, Command, Result, Member>,

@@ -21,8 +21,8 @@ export interface ActionChaosOptions<State, Command, Result, Member = ClusterMemb
     Omit<MachineChaosOptions<State, Command, Result>, 'command'>,
     Partial<Pick<MachineChaosOptions<State, Command, Result>, 'command'>> {
   /**
-   * One action of a user, such as a few clicks. It runs repeatedly on every member. An error fails the run, unless it is
-   * a call's `RaftError`, or the page was crashed, closed, reloaded, frozen or hidden during the action.
+   * One action of a user, such as a few clicks. It runs repeatedly on every member. An error fails the run, unless it
+   * is a call's `RaftError`, or the page was crashed, closed, reloaded, frozen or hidden during the action.
    */
   readonly act: (source: ActionSource<Member>) => unknown;
 }
