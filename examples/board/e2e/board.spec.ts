@@ -1,7 +1,7 @@
 import type { Page } from '@playwright/test';
 import { expect, type OpenCluster, test } from 'flotilla/playwright';
 import { runChaos } from 'flotilla/testing';
-import { columnRules, machine } from '../src/board.ts';
+import { machine } from '../src/board.ts';
 
 const doing = (page: Page) => page.getByRole('region', { name: 'Doing' });
 
@@ -62,6 +62,6 @@ test('a column keeps its limit while users work during random faults', async ({ 
       const remove = doing(page).getByRole('button', { name: 'Remove' }).first();
       await remove.click({ timeout: 500 }).catch(() => {}); // another user may have removed the last card
     },
-    invariant: (board) => board.columns.doing.length <= (columnRules.doing.limit ?? Infinity),
+    invariant: (board) => board.columns.doing.length <= 3,
   });
 });
