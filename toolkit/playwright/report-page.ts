@@ -39,7 +39,7 @@ export function formatReportPage({ title, errors, members, record, files }: Fail
   if (hidden > 0) omissions.push(`The first ${hidden} rows are only in the trace.`);
   if (errors.length > maxErrors) omissions.push(`Only the first ${maxErrors} of ${errors.length} errors are shown.`);
   omissions.push(
-    'Long values end with “…”. Reads, clicks outside `runChaos`, and a page’s own commands that never reached the log have no rows.',
+    'Long values end with “…”. Reads, clicks outside runChaos, and a page’s own commands that never reached the log have no rows.',
   );
   const start = startOf(record);
   const rows = shown.map(({ at, kind, member, text }) => {
