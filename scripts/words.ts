@@ -19,6 +19,11 @@ const projects: Readonly<Record<string, string>> = {
   'docs/upgrading.md': 'examples/board',
 };
 
+/** The files that a page tells its reader to create. */
+const readersFiles: Readonly<Record<string, readonly string[]>> = {
+  'docs/guides/migrations.md': ['deployment.config.ts', 'deployment/board.spec.ts'],
+};
+
 const listed = (folder: string): string[] =>
   readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((name) => `${folder}/${name}`);
 
@@ -37,6 +42,7 @@ for (const path of [...sources, ...pages]) {
   }
   for (const [named] of (isPage ? text : comments).matchAll(fileName)) {
     if (
+      readersFiles[path]?.includes(named) === true ||
       existsSync(join(projects[path] ?? '', named)) ||
       [...sources, ...pages].some((each) => `/${each}`.endsWith(`/${named}`))
     )
