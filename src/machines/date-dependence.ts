@@ -1,4 +1,4 @@
-/** The part of `checkMachine` that finds a machine whose results depend on today's date, by replaying it on other days. */
+/** For `checkMachine`: finds a machine whose results depend on today's date, by replaying it on other days. */
 import { withShiftedDate } from '../nondeterminism.ts';
 
 /** 24 steps of 15 days and an hour visit every weekday, month and hour. The rest changes the smaller units. */

@@ -259,7 +259,7 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
   }
 
   /**
-   * Reloads the page, optionally with another of the cluster's `builds`. The member keeps its origin, storage and faults.
+   * Reloads the page, optionally with another of the `builds`. The member keeps its origin, storage and faults.
    * @throws RaftError INVALID_ARGUMENT if the cluster has no such build
    */
   async reload(options?: LoadOptions): Promise<void> {
