@@ -65,5 +65,5 @@ test("the guide's test of a deployment passes with a correct migration @long", a
 
 test("the guide's test of a deployment catches a migration that drops a card @long", async () => {
   const failure = testDeployment('{ ...state.columns, doing: state.columns.doing.slice(1), review: [] }');
-  await expect(failure).rejects.toThrow(/toHaveText.*\n- +"Cook",\n +"Shop",\n +"Swim",/s);
+  await expect(failure).rejects.toThrow(/toHaveText.*\n +- +"Cook",\n +"Shop",\n +"Swim",/s);
 });
