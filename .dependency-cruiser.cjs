@@ -284,7 +284,7 @@ module.exports = {
       from: {
         path: '^(src|toolkit)/',
         pathNot:
-          '^(src/(node/|server/|cli/|vite/|storage/key-value/level)|toolkit/(bin/|playwright/[^/]+$|testing/(virtual/|(difference|disagreement|table-equality)\\.ts)))',
+          '^(src/(node/|server/|cli/|vite/|storage/key-value/level)|toolkit/(bin/|playwright/[^/]+$|testing/(virtual/|(difference|disagreement|evidence|machine-chaos/reducer-test|table-equality)\\.ts)))',
       },
       to: { dependencyTypes: ['core'] },
     },

@@ -14,7 +14,6 @@ const serviceWorker = `
 
 /** Two builds of the built-in page, which have their names as titles, and which browsers may cache for an hour. */
 const test = base.extend<{ readonly builds: Record<string, string> }>({
-  // oxlint-disable-next-line no-empty-pattern -- Playwright reads a fixture's dependencies from this pattern
   async builds({}, use) {
     const scripts: Record<string, string> = { '/group.js': await readScript('group'), '/worker.js': serviceWorker };
     const servers = ['old', 'new'].map((name) =>

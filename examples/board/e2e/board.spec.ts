@@ -60,7 +60,7 @@ test('a column keeps its limit while users work during random faults', async ({ 
     async act({ page, random, id }) {
       if (random.below(3) > 0) return addCard(page, `Card ${id}`);
       const remove = doing(page).getByRole('button', { name: 'Remove' }).first();
-      await remove.click({ timeout: 500 }).catch(() => {}); // another user may have removed the last card
+      await remove.click({ timeout: 500 }).catch(() => undefined); // another user may have removed the last card
     },
     invariant: (board) => board.columns.doing.length <= 3,
   });
