@@ -1,5 +1,6 @@
 /** Which group `openInApp` opens, and how long a captured invite is stored. */
 import type { Page } from 'playwright/test';
+import { createSignalingServer } from '../signaling-server/index.ts';
 import { expect, test } from './fixtures.ts';
 import type { Flotilla, Options, Refusal } from './pages/offer.ts';
 
@@ -173,3 +174,58 @@ test('an abandoned join does not hide the own group @long', async ({ openTab, pa
   await signedIn.goto(`${harness}library.html?{}`);
   expect(await chosen(signedIn)).toBe(own);
 });
+
+type SignIn = 'throws' | 'never returns' | 'is refused' | 'is accepted';
+
+for (const signIn of ['throws', 'never returns', 'is refused'] as const) {
+  test(`a join whose token ${signIn} outlasts its tab for an hour @long`, async ({ openTab, page, harness }) => {
+    let isOpenToAll = true;
+    const server = await createSignalingServer({
+      port: 0,
+      authorize: ({ url = '' }) => isOpenToAll || url.includes('accepted'),
+    });
+    const address = `${harness}library.html?${encodeURIComponent(JSON.stringify({ signaling: server.url }))}`;
+    const visit = async (afterMs = 0): Promise<string> => {
+      const tab = await openTab(address);
+      await tab.evaluate(`{ const { now } = Date; Date.now = () => now() + ${afterMs}; }`);
+      const chosen = tab.evaluate(async () => (await flotilla.openInApp({ ...options, immediate: true })).id);
+      return chosen.finally(() => tab.close());
+    };
+    /** Joins in a new tab, and closes it once the join has stopped. */
+    const leaveJoin = async (url: string, how: SignIn): Promise<void> => {
+      const tab = await openTab(url);
+      const join = (given: SignIn) =>
+        new Promise<void>((stopped) => {
+          const token = (): string | Promise<string> => {
+            if (given === 'throws') throw new Error('not signed in');
+            return given === 'never returns' ? new Promise(() => stopped()) : given;
+          };
+          const expected = given === 'is accepted' ? 'no-members-online' : 'server-refused';
+          void flotilla.openInApp({ ...options, token, waiting: (_, { kind }) => kind === expected && stopped() });
+        });
+      await tab.evaluate(join, how);
+      await tab.close();
+    };
+    try {
+      await page.goto(address);
+      const { id, link } = await create(page);
+      await page.close();
+      const home = await openTab(address);
+      const own = await open(home, { create: true });
+      const hasLock = async (group: string) => JSON.stringify(await navigator.locks.query()).includes(group);
+      isOpenToAll = false;
+
+      await leaveJoin(link, signIn);
+      await expect.poll(() => home.evaluate(hasLock, id)).toBe(false);
+      expect(await visit(3_600_000)).toBe(own);
+      expect(await visit()).toBe(id);
+
+      // After the sign-in, the user gives up because no member is online.
+      await leaveJoin(address, 'is accepted');
+      await expect.poll(() => home.evaluate(hasLock, id)).toBe(false);
+      expect(await visit()).toBe(own);
+    } finally {
+      await server.close();
+    }
+  });
+}

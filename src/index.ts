@@ -382,7 +382,16 @@ export async function openInApp<State, Command, Result, Value = unknown>(
       onCreate,
       list: () => useHost(read, (host) => host.groups()),
       create: () => createGroup({ ...reporting, signal: undefined }),
-      join: (invite) => joinGroup({ ...reporting, invite }),
+      join: (invite, signIn) =>
+        joinGroup({
+          ...reporting,
+          invite,
+          token: read.token && signIn.watchToken(read.token),
+          waiting: (why, cause) => {
+            signIn.onWaiting(cause);
+            reporting.waiting?.(why, cause);
+          },
+        }),
       open: (stored) => openGroup({ ...reporting, id: stored }),
     }),
   );

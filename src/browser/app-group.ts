@@ -3,6 +3,7 @@ import { invalid, orInvalid } from '../arguments.ts';
 import { browserRequests } from '../browser-requests.ts';
 import { RaftError, type RaftErrorCode } from '../errors.ts';
 import { openUnlessAborted, throwIfAborted, unlessAborted } from '../group/calls.ts';
+import type { WaitingListener } from '../group/status.ts';
 import { decodeInvite, encodeInvite } from '../identity/invite.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
 import { SerialQueue } from '../queue.ts';
@@ -18,12 +19,13 @@ import {
   pendingInvites,
 } from './pending-invites.ts';
 import { usableLocks } from './required-features.ts';
+import { SignInWatch } from './sign-in-watch.ts';
 import { nameOf, requestLock } from './web-locks.ts';
 import { originStorage, tabStorage } from './web-storage.ts';
 
 interface OpenedGroup {
   readonly id: GroupId;
-  readonly control: { whenLoaded(waiting: () => void): Promise<unknown> };
+  readonly control: { whenLoaded(waiting: WaitingListener): Promise<unknown> };
   close(): void;
 }
 
@@ -36,7 +38,7 @@ interface AppRequest<Opened> {
   list(): Promise<readonly GroupRecord[]>;
   /** Ignores `signal`, so that no group is created without a call of `onCreate`. */
   create(): Promise<Opened>;
-  join(invite: string): Promise<Opened>;
+  join(invite: string, signIn: SignInWatch): Promise<Opened>;
   open(id: GroupId): Promise<Opened>;
 }
 
@@ -132,10 +134,11 @@ async function join<Opened extends OpenedGroup>(request: AppRequest<Opened>, inv
   };
   const hasFollowedLink = followedLink() === invite.group;
   beginJoin(invite.group);
+  const signIn = new SignInWatch(invite.group);
   try {
-    const group = await request.join(encodeInvite(invite));
+    const group = await request.join(encodeInvite(invite), signIn);
     // With `immediate`, the group has yet to admit this browser.
-    group.control.whenLoaded(() => undefined).then(joined, failed);
+    group.control.whenLoaded((_, cause) => signIn.onWaiting(cause)).then(joined, failed);
     if (hasFollowedLink) scrollToHeading();
     return group;
   } catch (error) {

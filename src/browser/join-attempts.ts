@@ -14,6 +14,11 @@ const joinKey = (id: GroupId): string => `flotilla.joining.${id}`;
 const renewed = 'renewed';
 /** Marks a tab that has waited for the group. The tab in which a sign-in ends has followed no link itself. */
 const tabKey = (id: GroupId): string => `flotilla.tab-joining.${id}`;
+/**
+ * Exists while the join waits for a sign-in. It repeats the value of `joinKey`, because earlier releases do not delete
+ * it, and it must not apply to a later join.
+ */
+const signInKey = (id: GroupId): string => `flotilla.signing-in.${id}`;
 const begunInPage = /* @__PURE__ */ new Set<GroupId>();
 
 /** How long after the start of a join a new visit may be the return from a sign-in. */
@@ -33,7 +38,15 @@ export function renewJoin(id: GroupId): void {
   if (hasBegunJoin(id)) originStorage.set(joinKey(id), renewed);
 }
 
+/** Records whether a join waits for a sign-in. Does nothing once the join is complete. */
+export function setAwaitsSignIn(id: GroupId, awaitsSignIn: boolean): void {
+  const begun = originStorage.get(joinKey(id));
+  if (awaitsSignIn && begun !== null) originStorage.set(signInKey(id), begun);
+  else originStorage.delete(signInKey(id));
+}
+
 export function completeJoin(id: GroupId): void {
+  originStorage.delete(signInKey(id));
   originStorage.delete(joinKey(id));
   tabStorage.delete(tabKey(id));
   begunInPage.delete(id);
@@ -51,7 +64,9 @@ export function isJoinAbandoned(id: GroupId, { capturedAt, isLinkOfTab, isOpenIn
   if (begun === null || begun === renewed || begunInPage.has(id)) return false;
   const hasWaitedHere = isLinkOfTab || tabStorage.get(tabKey(id)) !== null;
   if (hasWaitedHere && isRevisit(window)) return false;
-  if (!hasWaitedHere && !isOpenInAnyTab) return true;
+  // A sign-in by email ends in a new tab, and the user may have closed the first one.
+  const awaitsSignIn = originStorage.get(signInKey(id)) === begun;
+  if (!hasWaitedHere && !isOpenInAnyTab && !awaitsSignIn) return true;
   // Users also give up without closing the tab.
   const begunAt = begun === '' ? capturedAt : Number(begun);
   return Date.now() - begunAt >= signInMs;
