@@ -1,5 +1,5 @@
 /** Tests how `untilConverged` waits for a change of voters. */
-import { expect, test } from 'vitest';
+import { assert, describe, expect, test } from 'vitest';
 import { defineMachine } from '../../../src/index.ts';
 import { openCluster, registers, restore } from '../../../toolkit/testing/index.ts';
 import { threeOf } from './members.ts';
@@ -50,4 +50,30 @@ test('`restore` does not wait for a due change, which would alter the seeds of c
   await group.until('a change is due', ({ member }) => member.autopilot?.isChangeDue === true, [a]);
   await restore(group);
   expect((await a.status()).member.autopilot?.isChangeDue).toBe(true);
+});
+
+describe('with `minVoters: 3`, a closed follower keeps its vote after `untilConverged`', () => {
+  async function withClosedFollower() {
+    const group = await openCluster({ machine, seed: 1, voterPolicy: { minVoters: 3 } });
+    const leader = await group.untilLeader();
+    const [closed, other] = group.members.filter((member) => member !== leader);
+    assert(closed && other);
+    await leader.propose(null);
+    await closed.close();
+    await group.untilConverged();
+    return { leader, closed, other };
+  }
+
+  test('so the leader cannot write alone', async () => {
+    const { leader, other } = await withClosedFollower();
+    await other.close();
+    await expect(leader.propose(null)).rejects.toMatchObject({ code: 'TIMEOUT' });
+  });
+
+  test('so it can return and write with the other follower after the leader has crashed', async () => {
+    const { leader, closed, other } = await withClosedFollower();
+    await leader.crash();
+    await closed.reopen();
+    expect(await other.propose(null)).toBe(2);
+  });
 });
