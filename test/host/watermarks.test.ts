@@ -7,6 +7,7 @@ import type { Point } from '../../src/identity/cloned-store.ts';
 import { anyVersion } from '../../src/machine/log-command.ts';
 import type { Sightings } from '../../src/storage/database.ts';
 import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
+import { Tabs } from './tabs.ts';
 
 const server = 'server' as NodeId;
 
@@ -152,4 +153,22 @@ test.each([
   connect({ mark, commit: 0 }, member);
   lastSeen.recordServerTerm(server, 8, 2);
   expect(afterCrash().termLedBy(server)).toBe(term);
+});
+
+test.each([
+  ['trusts the applied index of a current release', 8, 1020],
+  ['trusts only the persisted commit index of a release before 0.5', 7, 1010],
+])('I2 a watermark %s', async (_, minor, expected) => {
+  const tabs = new Tabs();
+  const { hosts, groups } = await tabs.gather(2);
+  const context = hosts[1]?.internals().groups.get(groups[1]?.id ?? expect.fail()) ?? expect.fail();
+  const { connections, lastSeen, member } = context.replicas.networked;
+  const [{ link, admission } = expect.fail()] = connections.links;
+  const from = admission.member;
+  await tabs.until(() => member.components.peers.reportOf(from) !== null, 'a report');
+  const last = member.components.peers.reportOf(from) ?? expect.fail();
+  Object.defineProperty(link, 'minor', { value: minor });
+  const indexes = { savedCommit: 1010, commit: 1020, applied: 1020 };
+  connections.dispatch(link, { ...last, ...indexes, kind: 'Report', from, to: member.id, wallTime: 0 });
+  expect(lastSeen.watermarkOf(from)?.commit).toBe(expected);
 });

@@ -4,6 +4,7 @@ import type { Group } from '../../../../src/group/group.ts';
 import { fullAccess } from '../../../../src/identity/derived-keys.ts';
 import { type GroupId, memberId } from '../../../../src/ids.ts';
 import { defaultMemberOptions } from '../../../../src/member/member-options.ts';
+import { mayBeCommand } from '../../../../src/server/hosting/groups/empty-group.ts';
 import { readStore } from '../../../../src/server/hosting/recovery/store-replay.ts';
 import type { LevelDatabase } from '../../../../src/storage/key-value/leveldb.ts';
 import { storeNewMember } from '../../../../src/storage/new-member.ts';
@@ -82,6 +83,17 @@ test.each<[string, voters: number, learners: number, mayLeadAlone: boolean, isRe
   const index = await openIndex(database, expired);
   await (await openCore(database, { forgetEmptyAfterMs })).maintain();
   expect(await index.entry(record.group)).toEqual(isRetained ? expect.objectContaining({ isPermanent: true }) : null);
+});
+
+test('retains a group whose command is beyond the stored commit index, which may lag behind', async () => {
+  const database = await openDatabase();
+  const record = (await database.group(await store(database, list, write))) ?? expect.unreachable();
+  const { state } = (await readStore(database, record)) ?? expect.unreachable();
+  const command = state.entries.find(mayBeCommand) ?? expect.unreachable();
+  await storeNewMember(database, record, { ...state, hardState: { ...state.hardState, commit: command.index - 1 } });
+  await openIndex(database, expired);
+  await (await openCore(database, { forgetEmptyAfterMs })).maintain();
+  expect(await database.groupIds()).toEqual([record.group]);
 });
 
 test('retains a rolled-back store, which may have lost its commands', async () => {
