@@ -1,0 +1,67 @@
+/** The verdicts of `SizeLimit` on a server without peers. `limits.long.test.ts` adds the pages. */
+import { expect, test } from 'vitest';
+import { concatenate } from '../../../../src/encoding/concatenate.ts';
+import { splitIntoChunks } from '../../../../src/machine/snapshot-stream.ts';
+import type { EntryChange } from '../../../../src/server/hosting/catalog/group-index.ts';
+import type { MemberMessage } from '../../../../src/transport/messages.ts';
+import { addGroup, ManualClock, openCore, openDatabase, openIndex } from '../fixture.ts';
+
+const maxGroupBytes = 1000;
+
+async function load(logBytes: number, entry: EntryChange = {}, clock = new ManualClock()) {
+  const database = await openDatabase();
+  const group = await addGroup(database, 'x'.repeat(logBytes));
+  await (await openIndex(database)).update(group, entry);
+  const core = await openCore(database, { maxGroupBytes }, clock);
+  return ((await core.deps.groups.load(group)) ?? expect.unreachable()).size;
+}
+
+const entries = (count: number): MemberMessage =>
+  ({ kind: 'AppendEntries', entries: Array.from({ length: count }) }) as unknown as MemberMessage;
+const heartbeat = { kind: 'Heartbeat' } as MemberMessage;
+
+function offer(stateBytes: number, index = 100): MemberMessage {
+  const data = concatenate([
+    ...splitIntoChunks(
+      [0, 0, stateBytes].map((length) => new Uint8Array(length)),
+      1000,
+    ),
+  ]);
+  const snapshot = { id: `${index} ${stateBytes}`, index, bytes: data.length };
+  return { kind: 'InstallSnapshot', snapshot, offset: 0, data } as MemberMessage;
+}
+
+test('K13 drops no message of a group that was not handed over, however large it is', async () => {
+  const size = await load(5000);
+  expect(size.verdict.kind).not.toBe('fits');
+  expect([entries(1), offer(5000), heartbeat].map((message) => size.acceptMessage(message))).toEqual([
+    true,
+    true,
+    true,
+  ]);
+});
+
+test('K13 a group that was handed over takes entries within its allowance, but no oversized snapshot', async () => {
+  const size = await load(2000, { handedOverBytes: 1500 });
+  expect([entries(1), offer(5000, 0), offer(500, 0)].map((it) => size.acceptMessage(it))).toEqual([true, false, true]);
+});
+
+test('K13 a group that was handed over takes no entries beyond its allowance', async () => {
+  const size = await load(2800, { handedOverBytes: 1500 });
+  expect([entries(1), entries(0)].map((message) => size.acceptMessage(message))).toEqual([false, true]);
+});
+
+test.each([
+  ['waits for a page to supply a snapshot', 2, 'fits'],
+  ['gives up after 30 s above three times the limit', 4, 'too-large'],
+])('K13 with the other groups of its namespace, a compaction %s', async (_, factor, verdict) => {
+  const clock = new ManualClock();
+  const size = await load(10, {}, clock);
+  const others = { stored: factor * maxGroupBytes, state: factor * maxGroupBytes };
+  const verdicts = [0, 29_999, 30_000].map((elapsedMs) => {
+    clock.elapsedMs = elapsedMs;
+    size.review(others);
+    return size.verdict.kind;
+  });
+  expect(verdicts).toEqual(['fits', 'fits', verdict]);
+});
