@@ -184,4 +184,74 @@ export const areas: Readonly<Record<string, Area>> = {
     ),
     tests: ['test/transport/webrtc/'],
   },
+  adoption: {
+    sources: [
+      ...within('src/features/server-client', 'server-hosting.ts', 'server-registration.ts', 'hosting-refusal.ts'),
+      'src/server/hosting/procedures/group-registration.ts',
+    ],
+    tests: [
+      ...within('test/features/server-client', 'server-hosting', 'server-registration', 'server-status'),
+      'test/server/hosting/procedures/group-registration',
+    ],
+  },
+  'daily-shares': {
+    sources: [
+      ...within('src/server/edge', 'signaling/daily-budget.ts', 'signaling/low-share-notices.ts'),
+      ...within('src', 'server/edge/hosting/hosting-budget.ts', 'transport/signaling/low-share.ts'),
+    ],
+    tests: within('test/server/edge', 'low-share', 'signaling-worker.test', 'hosting-budget'),
+  },
+  'join-attempts': {
+    sources: ['src/browser/join-attempts.ts'],
+    tests: ['join-attempts'],
+  },
+  releases: {
+    sources: [
+      ...within('src/machine/releases', 'fingerprint.ts', 'release-instance.ts', 'release-machine.ts', 'release.ts'),
+      'src/machine/replicated-machine.ts',
+    ],
+    tests: [
+      ...within('test/machine/releases', 'log.test', 'leader.test', 'fingerprint.test'),
+      ...within(
+        'test/machine',
+        'machine.test',
+        'sessions',
+        'access-control',
+        'schedule',
+        'versions',
+        'missing-versions',
+      ),
+    ],
+  },
+  splits: {
+    sources: within('src/features/recovery', 'split-watch.ts', 'survivor.ts', 'list-copies.ts'),
+    tests: within('test/features/recovery', 'split-watch', 'split.long'),
+  },
+  'hosting-limits': {
+    sources: within('src/server/hosting/groups', 'memory-budget.ts', 'session-exemption.ts', 'size-limit.ts'),
+    tests: within('test/server/hosting/groups', 'memory-budget', 'session-exemption', 'size-limit'),
+  },
+  'site-restore': {
+    sources: [
+      ...within('src/server/hosting/procedures', 'site-restore.ts', 'key-change.ts'),
+      'src/server/edge/hosting/backup-routes.ts',
+    ],
+    tests: within('test/server', 'hosting/procedures/key-change', 'edge/backup-routes'),
+  },
+  'action-chaos': {
+    sources: within('toolkit/testing', 'busy-agreement.ts', 'machine-chaos/actors.ts', 'machine-chaos/shrink.ts'),
+    tests: within('test/toolkit/testing', 'action-chaos', 'invariant.test', 'disagreement'),
+  },
+  predictions: {
+    sources: ['src/member/commands/optimistic-state.ts'],
+    tests: within('test', 'member/commands/optimistic-state', 'group/predictions', 'group/optimistic'),
+  },
+  newcomers: {
+    sources: ['src/core/snapshot-sender.ts', 'src/host/snapshots-option.ts'],
+    tests: within('test', 'core/newcomers', 'core/snapshot', 'host/newcomers-skip-log'),
+  },
+  'release-check': {
+    sources: within('src/vite/releases', 'check.ts', 'history.ts'),
+    tests: ['test/vite/releases/check.test'],
+  },
 };

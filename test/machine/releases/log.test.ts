@@ -113,6 +113,12 @@ describe('a log', () => {
     ]);
   });
 
+  test('C21 halts a release at an upgrade from code without a fingerprint, to a number that it has skipped', () => {
+    expect(replay(release('c', 1005, [root]), write(root, 'x'), upgrade(plain('0', { version: 1002 }))).haltedAt).toBe(
+      2,
+    );
+  });
+
   test('a tagged command halts no machine without a fingerprint that is in use, or has a low version', () => {
     const tagged = (version: number): Step => sent(a, encodePayload({ kind: 'command', version, body: a.encode('x') }));
     const code = plain('0', { version: 1002 });
@@ -157,6 +163,13 @@ describe('a log', () => {
     expect(machine.stateError).toMatchObject({ code: 'MIGRATION_FAILED' });
   });
 
+  test('previews a command before the log has named a release', () => {
+    const preview = replay(a, start(1002)).machine.preview();
+    const context = { index: 2, term: 1, time: 0, wallTime: 0, proposer: 'page' as NodeId, author: undefined };
+    preview.apply(encodeCommand(a, 'x'), context);
+    expect(preview.state).toEqual(['a', 'a:x']);
+  });
+
   test('C20 a log-only member follows the version and the sessions', () => {
     const log = [write(root, 'x'), upgrade(b), write(a, 'y'), write(b, 'z')];
     const { machine } = replay(statelessMachine, ...log);
@@ -194,6 +207,13 @@ describe('an adopted machine', () => {
     expect(replay(released, write(v1, 'x'), upgrade(released)).machine.state).toBe(100);
   });
 
+  test('converts a command between its own versions', () => {
+    const louder = plain('02', { version: 2, previous: first, migrateCommand: (item) => `${String(item)}!` });
+    const released = release('a', 1001, [louder]);
+    expect(convertPayload(released, encodeCommand(first, 'z'), 2)).toEqual(encodeCommand(louder, 'z!'));
+    expect(convertPayload(released, encodeCommand(first, 'z'), 1001)).toEqual(encodeCommand(released, 'z!'));
+  });
+
   test('C21 halts where the deployed code had a later version than the adopted one', () => {
     const early = release('a', 1001, [first]);
     expect(replay(early, write(first, 'x'), upgrade(second)).error?.message).toContain('--adopt');
@@ -218,6 +238,15 @@ describe('a snapshot', () => {
     restored.apply(write(b, 'x')(2));
     expect(restored.state).toEqual(['b', 'b:x']);
     expect(() => restore(plain('0', { version: 1002 }), replay(a, start(1002)))).toThrow(RaftError);
+  });
+
+  test('C21 is refused if it has a state of the same number from code without a fingerprint', () => {
+    const other = plain('0', { version: 1002 });
+    expect(() => restore(a, replay(other, write(other, 'x')))).toThrow('--adopt');
+  });
+
+  test('C21 is refused if it has a state of an earlier version from code that was not adopted', () => {
+    expect(() => restore(a, replay(plain('0'), write(plain('0'), 'x')))).toThrow('--adopt');
   });
 
   test('of a group without any entry opens in a release, whichever code has written it', () => {
@@ -371,6 +400,23 @@ describe('a pending command', () => {
     expect(sendAs(coloured, base, { text: 'x' }, coloured)).toEqual({ text: 'x', colour: 'white' });
     const strict = define('c', 1002, { previous: base, command: z.object({ text: z.string().min(2) }) });
     expect(sendAs(strict, base, { text: 'x' }, strict)).toBe('COMMAND_OUTDATED');
+  });
+
+  test('is converted between two earlier releases without passing through the newest, which may refuse it', () => {
+    const newest = define('c', 1003, { previous: coloured, command: z.object({ id: z.number() }) });
+    expect(sendAs(newest, base, { text: 'x' }, coloured)).toEqual({ text: 'x', colour: 'white' });
+    expect(sendAs(newest, coloured, { text: 'x' }, base)).toEqual({ text: 'x' });
+  });
+
+  test('is refused if a conversion returns nothing, also without a schema', () => {
+    const loose = define('1', 1001, {});
+    const next = define('c', 1002, {
+      previous: loose,
+      migrateCommand: () => undefined,
+      revertCommand: () => undefined,
+    });
+    expect(sendAs(next, loose, { text: 'x' }, next)).toBe('COMMAND_OUTDATED');
+    expect(sendAs(next, next, { text: 'x' }, loose)).toBe('VERSION_NOT_IN_FORCE');
   });
 
   test('C22 is converted from the branch that it was written for to the one that the group runs', () => {

@@ -132,3 +132,13 @@ test("the outcomes of pending commands follow another member's command", () => {
   proposer.commitOther('x');
   expect(proposer.outcomes()).toMatchObject([{ result: 1 }, { result: 2 }]);
 });
+
+test("a new command is previewed after another member's command that has followed all previewed ones", () => {
+  const proposer = new Proposer();
+  proposer.propose('a');
+  proposer.look();
+  proposer.commitNext('a');
+  proposer.commitOther('x');
+  proposer.propose('b');
+  expect(proposer.look().state).toEqual(['a', 'x', 'b']);
+});

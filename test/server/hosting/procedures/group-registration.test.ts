@@ -1,10 +1,12 @@
 /** Which groups a server agrees to host: `--max-groups`, `--max-group-mb`, and groups that it has lost. */
 import { expect, test } from 'vitest';
-import { fullAccess } from '../../../../src/identity/derived-keys.ts';
+import { newInviteKey, noInviteKey } from '../../../../src/features/access-control/keys/invite-key.ts';
+import { randomBytes } from '../../../../src/identity/crypto.ts';
+import { deriveTopic, fullAccess } from '../../../../src/identity/derived-keys.ts';
 import type { DecodedInvite } from '../../../../src/identity/invite.ts';
 import type { EntryChange } from '../../../../src/server/hosting/catalog/group-index.ts';
 import { describeEvent, problemLog } from '../../../../src/server/namespaces/problem-log.ts';
-import { addGroup, groupId, inviteOf, openCore, openDatabase, openIndex, startDate } from '../fixture.ts';
+import { addGroup, groupId, inviteOf, openCore, openDatabase, openIndex, polling, startDate } from '../fixture.ts';
 
 const access = fullAccess();
 const inviteTo = (letter: string): DecodedInvite => ({ group: groupId(letter), access, signaling: null });
@@ -75,4 +77,58 @@ test.each<[string, number, EntryChange, string | undefined]>([
   const core = await openCore(database, { maxGroupBytes: 1000 });
   const refusal = await core.keep(await inviteOf(database, group), null);
   expect([refusal?.code, core.groups.length]).toEqual([code, 1]);
+});
+
+test('refuses a deleted group, and stores nothing for it', async () => {
+  const core = await openCore(await openDatabase());
+  const { index, database } = core.deps;
+  await index.tombstones.add(groupId('A'), []);
+  expect(await core.keep(inviteTo('A'), null)).toMatchObject({ code: 'deleted' });
+  expect([await index.entry(groupId('A')), await database.groupIds()]).toEqual([null, []]);
+});
+
+test("O1 refuses a page's group in a backend's namespace, and the backend's former group with another secret", async () => {
+  const core = await openCore(await openDatabase(), { maxGroups: 0 });
+  const { index } = core.deps;
+  await index.former.add(groupId('A'), await deriveTopic(groupId('A'), access));
+  expect(await core.keep(inviteTo('B'), null)).toMatchObject({ code: 'one-group' });
+  expect(await core.keep({ ...inviteTo('A'), access: fullAccess() }, null)).toMatchObject({ code: 'invalid' });
+  expect(await index.all()).toEqual([]);
+});
+
+test('a server that waits to be admitted takes the newest invite, but never the placeholder for one', async () => {
+  const database = await openDatabase();
+  const core = await openCore(database);
+  const [first, second] = [newInviteKey(randomBytes), newInviteKey(randomBytes)];
+  const stored = [];
+  for (const key of [first, noInviteKey, second]) {
+    expect(await core.keep({ ...inviteTo('A'), key }, null)).toBeNull();
+    stored.push((await database.group(groupId('A')))?.keys?.cameBy);
+  }
+  expect(stored).toEqual([first, first, second]);
+});
+
+test('does not claim to host a group that will never admit it, until a page sends an invite', async () => {
+  const core = await openCore(await openDatabase());
+  expect(await core.keep({ ...inviteTo('A'), key: noInviteKey }, null)).toMatchObject({ code: 'recovering' });
+  expect(await core.keep({ ...inviteTo('A'), key: newInviteKey(randomBytes) }, null)).toBeNull();
+});
+
+test('does not claim to host a group whose store was rolled back', async () => {
+  const database = await openDatabase();
+  const group = await addGroup(database);
+  await database.updateGroup(group, { isCopy: true });
+  const core = await openCore(database);
+  expect(await core.keep(await inviteOf(database, group), null)).toMatchObject({ code: 'recovering' });
+});
+
+test('hosts an imported group as soon as it has a quorum', async () => {
+  const database = await openDatabase();
+  const group = await addGroup(database);
+  const core = await openCore(database);
+  const invite = await inviteOf(database, group);
+  await core.keep(invite, null);
+  await expect.poll(() => core.groups[0]?.status().quorum.reached, polling).toBe(true);
+  await core.deps.index.update(group, { restore: 'imported' });
+  expect(await core.keep(invite, null)).toBeNull();
 });

@@ -1,0 +1,39 @@
+/** What a reader without the machine, such as a server, learns about releases from an entry. */
+import { expect, test } from 'vitest';
+import { type DecodedPayload, sessionId } from '../../../src/machine/log-command.ts';
+import {
+  claimOf,
+  emptyTag,
+  type Fingerprint,
+  isEmptyTag,
+  markSession,
+  releaseAfter,
+  taggedRelease,
+  tagOf,
+} from '../../../src/machine/releases/fingerprint.ts';
+
+const [known, sender] = ['aaaaaaaaaa', 'bbbbbbbbbb'] as [Fingerprint, Fingerprint];
+const unmarked = sessionId('s', 0);
+const marked = markSession(unmarked, sender);
+const command = (version: number): DecodedPayload => ({ kind: 'command', version, body: tagOf(sender) });
+const upgrade = { kind: 'upgrade', version: 1002 } as DecodedPayload;
+
+test.each([
+  ['a command names its release', known, marked, command(1002), 1002, sender],
+  ['a command for another version names none', known, marked, command(1001), 1002, known],
+  ["a byte machine's command only looks tagged", null, unmarked, command(1002), 1002, null],
+  ['an upgrade names the release of its sender', known, marked, upgrade, 1001, sender],
+  ['an upgrade that keeps the version keeps a known release', known, marked, upgrade, 1002, known],
+  ['an upgrade that keeps the version names the first release', null, marked, upgrade, 1002, sender],
+])('C20 %s', (_, release, session, payload, before, expected) => {
+  expect(releaseAfter(release, session, payload, before, 1002)).toBe(expected);
+});
+
+test('C21 an operation of access control claims no release', () => {
+  const operation = { kind: 'access-control', version: 1002, body: new Uint8Array(0) } as DecodedPayload;
+  expect(claimOf(marked, operation, 1002, 1002, null)).toBeNull();
+});
+
+test('a section of one byte is neither a tag nor, unless it is the marker, the empty tag', () => {
+  expect([taggedRelease(emptyTag), isEmptyTag(emptyTag), isEmptyTag(Uint8Array.of(0))]).toEqual([null, true, false]);
+});
