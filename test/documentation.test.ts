@@ -98,6 +98,15 @@ const files = {
     export function signal<T>(initial: T): { (): T; set(value: T): void };
     export class NgZone { run<T>(action: () => T): T; runOutsideAngular<T>(action: () => T): T }
   }`,
+  // The starter is a project of its own, so its chaos test is checked against the types of its helpers.
+  'board.ts': `import type { Locator, Page } from 'playwright';
+    import type { MachineDefinition } from 'flotilla';
+    import type { OpenCluster, OpenedCluster } from 'flotilla/playwright';
+    type Board = { columns: { doing: unknown[] } };
+    export declare const machine: MachineDefinition<Board, object, object>;
+    export declare function openBoard(cluster: OpenCluster): Promise<OpenedCluster<Board, object, object, 3>>;
+    export declare function addCard(page: Page, text: string): Promise<void>;
+    export declare function doing(page: Page): Locator;`,
   'options.ts': 'export declare const options: { machine: typeof machine; signaling: string };',
   'poker.ts': "export * from '../../examples/planning-poker/poker.ts';",
   'shopping-list.ts': "export { list as shoppingList } from '../../examples/shopping-list/list.ts';",
