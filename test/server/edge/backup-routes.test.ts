@@ -1,5 +1,6 @@
 /** What the backup routes refuse, and what a restore leaves alone. `hosting-restore.real.test.ts` runs in workerd. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { RaftError } from '../../../src/errors.ts';
 import { fullAccess } from '../../../src/identity/derived-keys.ts';
 import type { GroupId } from '../../../src/ids.ts';
 import { answerBackup, type BackupTarget } from '../../../src/server/edge/hosting/backup-routes.ts';
@@ -12,9 +13,12 @@ import {
   type Site,
   unpackGroup,
 } from '../../../src/server/hosting/backup/site-transfer.ts';
+import { readStore } from '../../../src/server/hosting/recovery/store-replay.ts';
 import type { ServerCore } from '../../../src/server/hosting/server-core.ts';
 import type { LevelDatabase } from '../../../src/storage/key-value/leveldb.ts';
-import { addGroup, groupId, openCore, openDatabase } from '../hosting/fixture.ts';
+import { storeNewMember } from '../../../src/storage/new-member.ts';
+import { list } from '../../host/tabs.ts';
+import { addGroup, groupId, openCore, openDatabase, withHost } from '../hosting/fixture.ts';
 
 /** The routes in front of a real server. Its Durable Object only counts how often it is reopened. */
 class Worker {
@@ -135,4 +139,37 @@ test('a backup does not replace the copy that the Worker hosts', async () => {
   await source.plan({ keys, groups });
   expect(await source.send(id, files)).toEqual({ outcome: 'present', missing: [] });
   expect(await source.core.deps.database.group(id)).toEqual(before);
+});
+
+test('reports the commands of a backup that the hosted copy lacks, each time', async () => {
+  const database = await openDatabase();
+  const id = await addGroup(database);
+  const record = (await database.group(id)) ?? expect.unreachable();
+  const { state } = (await readStore(database, record)) ?? expect.unreachable();
+  await withHost(database, async (host) => (await host.open(list, record)).propose('two'));
+  const worker = await start(database);
+  const files = await unpackGroup(await (await worker.request(id)).blob());
+  await storeNewMember(database, (await database.group(id)) ?? expect.unreachable(), state);
+  const outcome = { outcome: 'present', missing: [expect.any(String)] };
+  expect([await worker.send(id, files), await worker.send(id, files)]).toEqual([outcome, outcome]);
+});
+
+test('M24 a backup from the other side of a split does not roll the hosted side back', async () => {
+  const { id, source } = await backedUp();
+  const { database, index } = source.core.deps;
+  const side = (letter: string) => ({ generation: [{ id: groupId(letter), index: 1, term: 1 }] });
+  await database.updateGroup(id, side('b'));
+  const files = await unpackGroup(await (await source.request(id)).blob());
+  await database.updateGroup(id, side('a'));
+  await index.update(id, { restore: 'awaited' });
+  expect(await source.send(id, files)).toMatchObject({ outcome: 'present' });
+  expect([await database.group(id), await index.entry(id)]).toMatchObject([side('a'), { restore: 'imported' }]);
+});
+
+test('sends nothing for a group that awaits its restore, and answers a storage failure as temporary', async () => {
+  const { id, groups, worker } = await backedUp();
+  await worker.plan({ groups });
+  expect((await worker.request(id)).status).toBe(204);
+  vi.spyOn(worker.core.deps.database, 'group').mockRejectedValueOnce(new RaftError('STORAGE_FAILED', 'no disk'));
+  expect((await worker.request(id)).status).toBe(503);
 });

@@ -1,19 +1,29 @@
 /** The verdicts of `SizeLimit` on a server without peers. `limits.long.test.ts` adds the pages. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { concatenate } from '../../../../src/encoding/concatenate.ts';
 import { splitIntoChunks } from '../../../../src/machine/snapshot-stream.ts';
 import type { EntryChange } from '../../../../src/server/hosting/catalog/group-index.ts';
+import { noUsage } from '../../../../src/server/hosting/groups/size-limit.ts';
 import type { MemberMessage } from '../../../../src/transport/messages.ts';
 import { addGroup, ManualClock, openCore, openDatabase, openIndex } from '../fixture.ts';
 
 const maxGroupBytes = 1000;
 
-async function load(logBytes: number, entry: EntryChange = {}, clock = new ManualClock()) {
+/** @param leader with `page`, the server's member sees the report of a leading page */
+async function load(logBytes: number, entry: EntryChange = {}, clock = new ManualClock(), leader?: 'page') {
   const database = await openDatabase();
   const group = await addGroup(database, 'x'.repeat(logBytes));
   await (await openIndex(database)).update(group, entry);
   const core = await openCore(database, { maxGroupBytes }, clock);
-  return ((await core.deps.groups.load(group)) ?? expect.unreachable()).size;
+  const hosted = (await core.deps.groups.load(group)) ?? expect.unreachable();
+  if (leader === 'page') {
+    const { raft, peers } = hosted.group.control.replica().member.components;
+    vi.spyOn(raft, 'role', 'get').mockReturnValue('follower');
+    vi.spyOn(raft, 'contact', 'get').mockReturnValue({ leader } as never);
+    vi.spyOn(peers, 'reportOf').mockReturnValue({ role: 'leader', commit: 10 } as never);
+    hosted.size.review(noUsage);
+  }
+  return hosted.size;
 }
 
 const entries = (count: number): MemberMessage =>
@@ -64,4 +74,31 @@ test.each([
     return size.verdict.kind;
   });
   expect(verdicts).toEqual(['fits', 'fits', verdict]);
+});
+
+test('K13 a group that was handed over answers no heartbeat until a snapshot that fits is offered', async () => {
+  const size = await load(2000, { handedOverBytes: 1500 }, undefined, 'page');
+  expect(size.acceptMessage(heartbeat)).toBe(false);
+  size.acceptMessage(offer(500, 0));
+  expect(size.acceptMessage(heartbeat)).toBe(false);
+  size.acceptMessage(offer(500));
+  expect(size.acceptMessage(heartbeat)).toBe(true);
+});
+
+test.each(['SnapshotCopy', 'CommittedSnapshot', 'CommittedEntries'])(
+  'K13 a group that was handed over takes no %s beyond its allowance while a page leads',
+  async (kind) => {
+    const size = await load(2800, { handedOverBytes: 1500 }, undefined, 'page');
+    expect(size.acceptMessage({ ...offer(5000), ...entries(1), kind } as MemberMessage)).toBe(false);
+  },
+);
+
+test.each([
+  [500, 'fits'],
+  [1500, 'too-large'],
+])('K13 a log above the limit is judged by a fresh snapshot: %i bytes is "%s"', async (bytes, verdict) => {
+  const size = await load(2000, {}, undefined, 'page');
+  size.acceptMessage(offer(bytes));
+  size.review(noUsage);
+  expect(size.verdict.kind).toBe(verdict);
 });

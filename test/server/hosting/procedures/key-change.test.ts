@@ -1,5 +1,6 @@
 /** The change of a database's host key, with a crash at each write. */
 import { expect, test, vi } from 'vitest';
+import { RaftError } from '../../../../src/errors.ts';
 import { identityOf, makeKeyBytes } from '../../../../src/identity/host-keys.ts';
 import { hostOf } from '../../../../src/ids.ts';
 import { textOfKey } from '../../../../src/server/hosting/catalog/server-keys.ts';
@@ -55,4 +56,25 @@ test('P43 a backup with a former key, or without any, changes no key', async () 
   await finishKeyChange(database, index, noProblem);
   for (const keys of [first, [second], []]) expect(await beginKeyChange(database, index, keys)).toBe(false);
   expect(await hostKeysOf(database, index)).toEqual([second, ...first]);
+});
+
+test('P43 a backup with the current key adds its former keys', async () => {
+  const database = await openDatabase();
+  const index = await openIndex(database);
+  const keys = [...(await hostKeysOf(database, index)), textOfKey(await makeKeyBytes())];
+  expect(await beginKeyChange(database, index, keys)).toBe(false);
+  expect(await hostKeysOf(database, await openIndex(database))).toEqual(keys);
+});
+
+test.each([
+  ['skips a damaged group', new RaftError('STORAGE_CORRUPT', 'damaged'), true],
+  ['stays unfinished if a group cannot be read', new RaftError('STORAGE_FAILED', 'no disk'), false],
+])('P43 a key change %s', async (_, error, isFinished) => {
+  const database = await openDatabase();
+  await addEmptyGroup(database, groupId('e'));
+  const index = await openIndex(database);
+  await beginKeyChange(database, index, [textOfKey(await makeKeyBytes())]);
+  vi.spyOn(database, 'group').mockRejectedValueOnce(error);
+  const [{ status }] = await Promise.allSettled([finishKeyChange(database, index, () => undefined)]);
+  expect([status === 'fulfilled', index.formerKeys.next === null]).toEqual([isFinished, isFinished]);
 });
