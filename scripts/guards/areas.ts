@@ -202,8 +202,8 @@ export const areas: Readonly<Record<string, Area>> = {
     tests: within('test/server/edge', 'low-share', 'signaling-worker.test', 'hosting-budget'),
   },
   'join-attempts': {
-    sources: ['src/browser/join-attempts.ts'],
-    tests: ['join-attempts'],
+    sources: within('src/browser', 'join-attempts.ts', 'sign-in-watch.ts'),
+    tests: ['test/browser/join-attempts'],
   },
   releases: {
     sources: [
@@ -240,18 +240,24 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   'action-chaos': {
     sources: within('toolkit/testing', 'busy-agreement.ts', 'machine-chaos/actors.ts', 'machine-chaos/shrink.ts'),
-    tests: within('test/toolkit/testing', 'action-chaos', 'invariant.test', 'disagreement'),
+    tests: within('test/toolkit/testing', 'action-chaos', 'invariant.test', 'busy-agreement'),
   },
   predictions: {
     sources: ['src/member/commands/optimistic-state.ts'],
     tests: within('test', 'member/commands/optimistic-state', 'group/predictions', 'group/optimistic'),
   },
   newcomers: {
-    sources: ['src/core/snapshot-sender.ts', 'src/host/snapshots-option.ts'],
-    tests: within('test', 'core/newcomers', 'core/snapshot', 'host/newcomers-skip-log'),
+    sources: within(
+      'src',
+      'core/snapshot-sender.ts',
+      'host/opening-options.ts',
+      'member/member-components.ts',
+      'member/snapshots/snapshots.ts',
+    ),
+    tests: within('test', 'core/newcomers', 'host/newcomers-skip-log'),
   },
   'release-check': {
-    sources: within('src/vite/releases', 'check.ts', 'history.ts'),
-    tests: ['test/vite/releases/check.test'],
+    sources: [...within('src/vite/releases', 'check.ts', 'history.ts'), 'toolkit/bin/release/folder-writes.ts'],
+    tests: within('test', 'vite/releases/check.test', 'cli/release/folder-writes'),
   },
 };
