@@ -29,6 +29,40 @@ export function compareCommands(one: LoggedCommand, other: LoggedCommand): Liken
   return isNoOp(left) || isNoOp(right) ? 'unclear' : likeness;
 }
 
+/**
+ * Returns whether a command can have become another through a value that it contains, such as a list. Commands that
+ * differ in a plain field of their own, such as a key, are more likely two commands. Hashes rule nothing out.
+ */
+export function differOnlyInside(one: LoggedCommand, other: LoggedCommand): boolean {
+  if (one.command === undefined || other.command === undefined) return true;
+  const left = unpacked(decoded(one.command));
+  const right = unpacked(decoded(other.command));
+  if (typeof left === 'string' && typeof right === 'string') {
+    // In a printed command, a nested value begins with a bracket.
+    const printedHead = /^.+?[[{]/s.exec(left)?.[0];
+    return printedHead !== undefined && right.startsWith(printedHead);
+  }
+  if (!isObject(left) || !isObject(right)) return false;
+  return Object.entries(left).every(
+    ([name, value]) => (isObject(value) && isObject(right[name])) || !areDifferent(value, right[name]),
+  );
+}
+
+/** Returns whether `next` keeps all that a change from `before` to `after` kept, as a repetition of it would. */
+export function repeatsChange(before: LoggedCommand, after: LoggedCommand, next: LoggedCommand): boolean {
+  const keeps = (one: unknown, other: unknown, third: unknown, depth: number): boolean => {
+    if (one === undefined || other === undefined || depth > maxDepth) return true;
+    if (!isObject(one) || !isObject(other) || !isObject(third))
+      return areDifferent(one, other) || !areDifferent(one, third);
+    return Object.keys(one).every((name) => keeps(one[name], other[name], third[name], depth + 1));
+  };
+  const [one, other, third] = [before, after, next].map(({ command }) => unpacked(decoded(command)));
+  const areInside = differOnlyInside(before, after) && differOnlyInside(after, next);
+  return isObject(third) && areInside && keeps(one, other, third, 0);
+}
+
+const areDifferent = (one: unknown, other: unknown): boolean => compareValues(one, other, 0) === 'different';
+
 function compareHashes(one: string, other: string): Likeness {
   const left = one.toLowerCase().replace(/^(?:\w+:)?(?:0x)?0*/, '');
   const right = other.toLowerCase().replace(/^(?:\w+:)?(?:0x)?0*/, '');

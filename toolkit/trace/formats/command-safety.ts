@@ -7,6 +7,7 @@ import { rules } from '../rules.ts';
 import { labelOf } from '../safety.ts';
 import { CountColumn, NumberColumn, type NumberList } from './columns.ts';
 import { compareCommands, isEmpty } from './command-comparison.ts';
+import { type Appearance, type Change, CommandMutations } from './command-mutations.ts';
 import { type LoggedCommand, noCommand } from './command-store.ts';
 import type { Likeness } from './command-texts.ts';
 import type { EventTable } from './event-table.ts';
@@ -84,6 +85,8 @@ class Sightings {
 interface Logged {
   readonly state: State;
   readonly commands: NumberList | undefined;
+  /** When the process reported that log, as in `Appearance.time`. */
+  readonly reportedAt: number;
 }
 
 /** Counts from the end of the list, because a dummy and compacted entries are removed only from the terms. */
@@ -114,9 +117,47 @@ const recentComparisons = 256;
 /** A process that has this many hashes, and shares none with another, probably computes them in its own way. */
 const telltaleHashes = 3;
 
-export class CommandJudge {
+export interface CommandVerdict {
+  /** The findings by row. */
+  readonly findings: ReadonlyMap<number, readonly Finding[]>;
+  readonly notes: readonly string[];
+  readonly hasCompared: boolean;
+}
+
+/**
+ * Checks the whole trace, up to `limit` findings. Only the whole trace shows which commands were mutated, so a trace
+ * that has any is checked again, with the original commands in their place.
+ */
+export function judgeCommands(table: EventTable, histories: Histories, limit: number): CommandVerdict {
+  const asLogged = new CommandJudge(table, histories, null);
+  const findings = asLogged.findings(limit);
+  const mutations = new CommandMutations(table.commands, asLogged.changes, asLogged.commits);
+  if (mutations.first === undefined) return { findings, notes: [], hasCompared: asLogged.hasCompared };
+  return {
+    findings: new CommandJudge(table, histories, mutations).findings(limit),
+    notes: [mutationNote(table, mutations.first)],
+    hasCompared: true,
+  };
+}
+
+function mutationNote(table: EventTable, { process, index, previous, command, row }: Change): string {
+  const before = textOf(table.commands.get(previous), false);
+  const after = textOf(table.commands.get(command), false);
+  return (
+    `Committed entry ${index} of ${labelOf(idOf(process))} changes from ${before} to ${after} in ` +
+    `${placeText(table.placeAt(row))}. It is not counted, because the state machine probably mutates a value that it ` +
+    'shares with the log. Copy each command before you apply it.'
+  );
+}
+
+class CommandJudge {
   /** Whether any command was compared with that of another server, or with an earlier one that differs. */
   hasCompared = false;
+  /** The changes of committed commands. They are collected only while the mutations are unknown. */
+  readonly changes: Change[] = [];
+  /** The highest commit index of each process so far, also from before a restart. */
+  readonly commits: Map<string, Index> = new Map();
+  readonly #mutations: CommandMutations | null;
   readonly #table: EventTable;
   readonly #histories: Histories;
   readonly #sightings = { matching: new Sightings(), entry: new Sightings() };
@@ -132,8 +173,10 @@ export class CommandJudge {
   readonly #sources: Map<string, { count: number; readonly processes: Set<string> }> = new Map();
   /** The highest index that a snapshot can cover so far. */
   #committed: Index = 0;
+  #time = 0;
 
-  constructor(table: EventTable, histories: Histories) {
+  constructor(table: EventTable, histories: Histories, mutations: CommandMutations | null) {
+    this.#mutations = mutations;
     this.#table = table;
     this.#histories = histories;
   }
@@ -147,14 +190,20 @@ export class CommandJudge {
     for (const step of stepsOf(table)) {
       const { row, state } = step;
       const before = logs.get(state.id);
-      const commands = table.stateAt(row).log === undefined ? before?.commands : table.commands.idsAt(row);
+      const hasLog = table.stateAt(row).log !== undefined;
+      const commands = hasLog ? table.commands.idsAt(row) : before?.commands;
+      const reportedAt = hasLog ? this.#time : (before?.reportedAt ?? 0);
       const isKnown = state.isLogReported && !table.hasMark(row, 'unknownStart');
-      const now = { state, commands: isKnown ? commands : undefined };
+      const now = { state, commands: isKnown ? commands : undefined, reportedAt };
       logs.set(state.id, now);
       this.#judge(step, now, before);
-      if (this.#conflicts.length >= limit) break;
+      const process = table.processAt(row);
+      this.commits.set(process, Math.max(this.commits.get(process) ?? 0, state.commit));
+      this.#time++;
+      // After a change, the conflicts may all be mutations, and the second check needs every one of those.
+      if (this.#conflicts.length >= limit && this.changes.length === 0) break;
     }
-    for (const conflict of this.#conflicts) {
+    for (const conflict of this.#conflicts.slice(0, limit)) {
       const { row } = conflict.later;
       const finding = this.#findingOf(conflict);
       if (findings.get(row)?.push(finding) === undefined) findings.set(row, [finding]);
@@ -164,7 +213,8 @@ export class CommandJudge {
 
   #judge({ row, state }: Step, now: Logged, before: Logged | undefined): void {
     const { log, commit } = state;
-    const fields = this.#histories.byProcess.get(this.#table.processAt(row))?.fields;
+    const process = this.#table.processAt(row);
+    const fields = this.#histories.byProcess.get(process)?.fields;
     this.#committed = Math.max(this.#committed, fields?.has('commit') === true ? commit : log.last);
     if (now.commands === undefined || (log === before?.state.log && commit <= before.state.commit)) return;
     if (fields?.has('first') !== true && before !== undefined && hasShifted(now, before)) this.#shifted.add(state.id);
@@ -183,11 +233,29 @@ export class CommandJudge {
       if (!isNew && !isNewlyCommitted) continue;
       if (mayBeDummy && isFiller(this.#table.commands.get(command), index)) continue;
       const caveat = isIndexGuessed ? 'index' : mayBeDummy ? 'dummy' : null;
-      const sighting = { command, row, caveat } as const;
+      const appearance = { process, index, term, command, row, time: this.#time, commit };
+      // A dummy can replace a command only when the log's start moves.
+      const isSameEntry = caveat === null || (caveat === 'dummy' && before?.state.log.start === log.start);
+      if (isNew && isSameEntry && before !== undefined) this.#noteChange(appearance, before);
+      const original = isNew
+        ? this.#mutations?.originalOf(appearance, this.commits)
+        : this.#mutations?.lastOriginalOf(appearance);
+      const sighting = { command: original ?? command, row, caveat } as const;
       if (isNew) this.#noteSource(sighting);
       if (isNew) this.#compare('matching', index, term, sighting);
       if (isNewlyCommitted) this.#compare('entry', index, term, sighting);
     }
+  }
+
+  /** Records a command that replaces another in a committed entry. */
+  #noteChange(appearance: Appearance, before: Logged): void {
+    const { process, index, term, command, time, commit } = appearance;
+    const previous = commandAt(before, index);
+    if (this.#mutations !== null || previous === noCommand || before.state.log.termAt(index) !== term) return;
+    const isAtCommit = index > (this.commits.get(process) ?? 0);
+    if ((isAtCommit && index > commit) || this.#comparisonOf(previous, command).likeness === 'same') return;
+    const sentAfter = before.state.role === 'leader' ? before.reportedAt : time;
+    this.changes.push({ ...appearance, previous, isAtCommit, sentAfter });
   }
 
   #isIndexGuessed(row: number, { id, log, isStartGuessed }: State): boolean {

@@ -2,7 +2,7 @@
 import type { NodeId } from '../../../src/core/types.ts';
 import { keptUpTo, LogJudge } from '../log-safety.ts';
 import { type RuleViolation, SafetyJudge } from '../safety.ts';
-import { CommandJudge } from './command-safety.ts';
+import { judgeCommands } from './command-safety.ts';
 import { CompactedLogJudge } from './compacted-logs.ts';
 import type { EventTable } from './event-table.ts';
 import { Histories } from './histories.ts';
@@ -59,15 +59,15 @@ export function verdictOn({ table, clocks }: ForeignTrace, voters?: readonly str
   const histories = historiesOf({ table, clocks });
   const logDoubt = doubtAboutLogs(table);
   const judge = new StepJudge(table, histories, new MajorityJudge(table, clocks, histories, voters), logDoubt === null);
-  const commands = new CommandJudge(table, histories);
-  const ofCommands = logDoubt === null ? commands.findings(maxViolations) : new Map<number, Finding[]>();
+  const commands = logDoubt === null ? judgeCommands(table, histories, maxViolations) : null;
+  const ofCommands = commands?.findings ?? new Map<number, Finding[]>();
   const { violations, suspicions } = findingsOf(table, judge, ofCommands);
   if (violations.length === 0 && !histories.hasTerm) return unchecked(withoutTerms);
   if (violations.length > 0 && table.doubts.has('processes')) return unchecked(withoutProcesses);
   const gaps = [...(logDoubt === null ? unknownStarts(table, histories) : [logDoubt]), ...missingFields(histories)];
-  const notes = [...gaps, ...suspicions, ...table.notes.sentences()];
+  const notes = [...gaps, ...suspicions, ...(commands?.notes ?? []), ...table.notes.sentences()];
   const result = violations.length === 0 ? 'ok' : 'violation';
-  return { result, violations, notes, hasComparedCommands: commands.hasCompared };
+  return { result, violations, notes, hasComparedCommands: commands?.hasCompared ?? false };
 }
 
 /** Indexes the trace, after deciding where its logs start if it leaves that open. */
