@@ -201,6 +201,14 @@ interface Returning<State, Command, Context, Output> {
   apply(state: State, command: Command, context: Context): Output;
 }
 
+/**
+ * Options are assignable to this type, but are never its subtype. TypeScript first tries all overloads by subtype,
+ * where a result of type `any` matches no explicit `Result`. An overload with this type cannot win that round.
+ */
+interface LastResort {
+  readonly name: string & { readonly lastResort?: never };
+}
+
 type ResultOf<Output> = Output extends { readonly result: infer Result } ? Result : unknown;
 
 const noData = new Uint8Array(0);
@@ -240,18 +248,36 @@ export function defineMachine<State, Command, Result = void>(
   options: MachineOptions<State, Command, Result>,
 ): ReducerMachine<State, Command, Result>;
 /**
- * Defines a machine whose commands have different result types. The result type is their union.
+ * Defines a machine whose commands have different result types. The result type is their union. The fourth type
+ * parameter keeps three explicit type arguments from selecting this overload.
  * @throws RaftError INVALID_ARGUMENT if an option is invalid, such as an initial state that is not plain data
  */
-export function defineMachine<State, Command, Output>(
+export function defineMachine<State, Command, Output, _OnlyInferred>(
   options: PeopleMachineOptions<State, Command, unknown> & Returning<State, Command, AuthoredContext, Output>,
 ): PeopleMachine<State, Command, ResultOf<Output>>;
 /**
- * Defines a machine whose commands have different result types. The result type is their union.
+ * Defines a machine whose commands have different result types. The result type is their union. The fourth type
+ * parameter keeps three explicit type arguments from selecting this overload.
+ * @throws RaftError INVALID_ARGUMENT if an option is invalid, such as an initial state that is not plain data
+ */
+export function defineMachine<State, Command, Output, _OnlyInferred>(
+  options: MachineOptions<State, Command, unknown> & Returning<State, Command, ApplyContext, Output>,
+): ReducerMachine<State, Command, ResultOf<Output>>;
+/**
+ * Defines a machine with an explicit return type of its reducer, if the third type argument cannot be the result.
  * @throws RaftError INVALID_ARGUMENT if an option is invalid, such as an initial state that is not plain data
  */
 export function defineMachine<State, Command, Output>(
-  options: MachineOptions<State, Command, unknown> & Returning<State, Command, ApplyContext, Output>,
+  options: PeopleMachineOptions<State, Command, unknown> &
+    Returning<State, Command, AuthoredContext, Output> &
+    LastResort,
+): PeopleMachine<State, Command, ResultOf<Output>>;
+/**
+ * Defines a machine with an explicit return type of its reducer, if the third type argument cannot be the result.
+ * @throws RaftError INVALID_ARGUMENT if an option is invalid, such as an initial state that is not plain data
+ */
+export function defineMachine<State, Command, Output>(
+  options: MachineOptions<State, Command, unknown> & Returning<State, Command, ApplyContext, Output> & LastResort,
 ): ReducerMachine<State, Command, ResultOf<Output>>;
 /**
  * Repeats the ordinary signature, because compiler errors and `Parameters<typeof defineMachine>` use the last one.

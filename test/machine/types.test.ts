@@ -252,3 +252,28 @@ test('different result types are inferred as a union, also with a schema, `may`,
     apply: (state, isText) => (isText ? { state, result: '' } : { state, result: 0 }),
   });
 });
+
+test('an explicit third type argument is the result, also if the reducer returns `any`', () => {
+  type Settings = Record<string, unknown>;
+  type Response = { readonly result: unknown };
+  const options = { name: 'settings', initial: '' };
+  // oxlint-disable-next-line typescript/no-unsafe-assignment -- the test needs a result of type `any`
+  const apply = (state: string, json: string) => ({ state, result: JSON.parse(json) });
+  const record = defineMachine<string, string, Settings>({ ...options, apply });
+  const union = defineMachine<string, string, object | null>({ ...options, apply });
+  const response = defineMachine<string, string, Response>({ ...options, apply });
+  const people = defineMachine<string, string, Settings>({ ...options, may: 'editor', apply });
+  expectTypeOf(record).toEqualTypeOf<ReducerMachine<string, string, Settings>>();
+  expectTypeOf(union).toEqualTypeOf<ReducerMachine<string, string, object | null>>();
+  expectTypeOf(response).toEqualTypeOf<ReducerMachine<string, string, Response>>();
+  expectTypeOf(people).toEqualTypeOf<PeopleMachine<string, string, Settings>>();
+});
+
+test("an explicit third type argument that cannot be the result is the reducer's return type", () => {
+  const machine = defineMachine<number, boolean, { state: number; result: string | number }>({
+    name: 'annotated',
+    initial: 0,
+    apply: (state, isText) => (isText ? { state, result: '' } : { state, result: 0 }),
+  });
+  expectTypeOf(machine).toEqualTypeOf<ReducerMachine<number, boolean, string | number>>();
+});
