@@ -240,7 +240,7 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   'action-chaos': {
     sources: within('toolkit/testing', 'busy-agreement.ts', 'machine-chaos/actors.ts', 'machine-chaos/shrink.ts'),
-    tests: within('test/toolkit/testing', 'action-chaos', 'invariant.test', 'busy-agreement'),
+    tests: within('test/toolkit/testing', 'action-chaos', 'invariant.test', 'busy-agreement', 'actors'),
   },
   predictions: {
     sources: ['src/member/commands/optimistic-state.ts'],
@@ -257,7 +257,10 @@ export const areas: Readonly<Record<string, Area>> = {
     tests: within('test', 'core/newcomers', 'host/newcomers-skip-log'),
   },
   'release-check': {
-    sources: [...within('src/vite/releases', 'check.ts', 'history.ts'), 'toolkit/bin/release/folder-writes.ts'],
-    tests: within('test', 'vite/releases/check.test', 'cli/release/folder-writes'),
+    sources: [
+      ...within('src/vite/releases', 'check.ts', 'history.ts'),
+      ...within('toolkit/bin/release', 'folder-writes.ts', 'run-check.ts'),
+    ],
+    tests: within('test', 'vite/releases/check.test', 'cli/release/folder-writes', 'cli/release/run-check'),
   },
 };
