@@ -243,6 +243,33 @@ describe('a read beside an offer', () => {
     expect(cluster.member(reader).reads).toMatchObject([{ index: cluster.member('b').status.commit }]);
   });
 
+  test('Q10 covers the highest offer, also after a lower one to a slower member', () => {
+    const cluster = group({ options: { ...options, persistsFirst: true, maxMessageBytes: 1, maxInflightMessages: 2 } });
+    const a = cluster.member('a');
+    const exchange = (name: string): void => {
+      deliverTo(cluster, name);
+      cluster.deliver(...cluster.take(({ from }) => from === name));
+    };
+    // `c` has not acknowledged `w` and `x`, so its window is full while `b` commits `y` and `z` early.
+    for (const command of ['w', 'x']) propose(cluster, command);
+    exchange('b');
+    for (const command of ['y', 'z']) propose(cluster, command);
+    deliverTo(cluster, 'b');
+    const acknowledgements = cluster.take(({ from }) => from === 'b');
+    const { commit } = cluster.member('b').status;
+    // The acknowledgement of `w` makes room for `y` alone.
+    deliverTo(cluster, 'c');
+    cluster.deliver(...cluster.take(({ from }) => from === 'c').slice(0, 1));
+    expect(cluster.wire.findLast(isOffer)).toMatchObject({ to: 'c', offered: commit - 1 });
+    cluster.read('a');
+    cluster.work('a');
+    exchange('c');
+    cluster.deliver(...acknowledgements);
+    cluster.settle();
+    expect(cluster.member('b').commands).toEqual(['w', 'x', 'y', 'z']);
+    expect(a.reads).toMatchObject([{ index: commit }]);
+  });
+
   const releasesAny: Broken = { mayReleaseRead: () => true };
   testCondition('Q10 fails if the leader steps down: the next log may never reach its index', releasesAny, (rules) => {
     const { cluster } = readAfterEarlyCommit('a', rules);
@@ -302,6 +329,23 @@ describe('a server with one other voter', () => {
     const cluster = served(requests('c'), { members: ['a', 'b', 'c', 'd'], configuration });
     cluster.isolate('d');
     expect(withoutVoter(cluster)).toEqual([[], []]);
+  });
+
+  test('W9 does not count a learner until the other voter knows that there are only two', () => {
+    const configuration = { voters: ['a', 'b', 'd'], learners: ['c'] };
+    const cluster = served(requests('c'), { members: ['a', 'b', 'c', 'd'], configuration });
+    cluster.isolate('b');
+    cluster.change('a', 'learner d');
+    cluster.settle();
+    expect(cluster.shape('a')).toBe('a b | c d');
+    // `b` and `d` are still a majority of the previous voters, and could overwrite what only `a` and `c` have.
+    cluster.isolate('d');
+    expect(withoutVoter(cluster)).toEqual([[], []]);
+    cluster.heal();
+    cluster.tick(3);
+    cluster.isolate('b');
+    cluster.replicate('a', 'y');
+    expect(cluster.member('c').commands).toEqual(['x', 'y']);
   });
 
   const ignoresChange: Broken = { countsLearner: (of) => standard.countsLearner({ ...of, hasUnappliedChange: false }) };
