@@ -1,94 +1,51 @@
-/**
- * Random schedules with lost, duplicated and reordered messages, slow disks, and crashes that preserve only durable
- * state. The safety properties of figure 3 of the Raft paper are checked after every step. The seed identifies a
- * failing schedule.
- */
+/** Shows that the random schedules of `chaos.test.ts` detect broken rules, and how they report a failure. */
 import { expect, test } from 'vitest';
-import { seededRandom } from '../../src/core/random.ts';
-import { type Rules, standardRules } from '../../src/core/safety-rules.ts';
-import { mutantTest, PinnedSeeds } from '../pinned-seeds.ts';
-import { bytes, Cluster } from './cluster.ts';
-import { SafetyChecker, withBrokenRule } from './safety.ts';
-
-function run(seed: number, rules: Rules = standardRules): SafetyChecker {
-  const random = seededRandom(seed);
-  const chance = (percent: number): boolean => random.below(100) < percent;
-  const names = ['a', 'b', 'c', 'd', 'e'].slice(0, 3 + 2 * random.below(2));
-  const cluster = new Cluster({
-    members: names,
-    seed,
-    rules,
-    options: { maxInflightMessages: 4, maxMessageBytes: 64, electionTicks: 6 },
-  });
-  const checker = new SafetyChecker(cluster);
-  const loss = random.below(30);
-  let proposed = 0;
-  for (let i = 0; i < 5000; i++) {
-    const name = names[random.below(names.length)] ?? 'a';
-    const member = cluster.member(name);
-    if (chance(12)) {
-      member.raft.tick();
-    } else if (chance(15)) {
-      member.raft.propose([bytes(String(proposed++))]);
-    } else if (chance(3)) {
-      member.raft.rest(chance(50));
-    } else if (random.below(300) === 0) {
-      member.restart();
-    } else if (random.below(100) === 0) {
-      cluster.heal();
-      if (chance(60)) cluster.isolate(chance(70) ? (cluster.leader ?? name) : name);
-    } else if (chance(4)) {
-      member.slowDisk = !member.slowDisk;
-    } else if (member.disk.queue.length > 0 && chance(60)) {
-      member.flush();
-    } else {
-      const [message] = cluster.wire.splice(random.below(Math.max(1, cluster.wire.length)), 1);
-      if (message !== undefined && !chance(loss)) {
-        cluster.deliver(message);
-        if (chance(5)) cluster.wire.push(message);
-      }
-    }
-    cluster.work(name);
-    checker.check();
-  }
-
-  for (const { raft } of cluster.members.values()) raft.rest(false);
-  cluster.recover();
-  checker.check();
-  const leader = cluster.leader ?? 'nobody';
-  cluster.propose(leader, 'last');
-  cluster.tick(10);
-  checker.check();
-  for (const member of cluster.members.values()) {
-    expect(member.commands.at(-1)).toBe('last');
-    expect(member.log).toBe(cluster.member(leader).log);
-  }
-  expect(new Set(cluster.member(leader).commands).size).toBe(cluster.member(leader).commands.length);
-  return checker;
-}
-
-const seeds = Array.from({ length: 40 }, (_, i) => i + 1);
-let commits = 0;
-let leaderChanges = 0;
-
-test.each(seeds)('the safety properties hold on random schedule %i, and the group recovers from it', (seed) => {
-  const checker = run(seed);
-  commits += checker.commits;
-  leaderChanges += checker.leaderChanges;
-});
-
-test('the random schedules produced enough commits and leader changes to be meaningful', () => {
-  expect(commits).toBeGreaterThan(seeds.length * 20);
-  expect(leaderChanges).toBeGreaterThan(seeds.length * 4);
-});
+import { standardOfferRules as standard } from '../../src/core/offer-rules.ts';
+import { firstSeeds, mutantTest, PinnedSeeds } from '../pinned-seeds.ts';
+import { explain, playSeed } from './chaos/play-seed.ts';
+import type { Broken } from './chaos/run.ts';
 
 const pinned = new PinnedSeeds(import.meta.url);
 
-test.each<[string, Partial<Rules>]>([
-  ['E3 votes for any log', { isUpToDate: () => true }],
-  ['E4 votes more than once per term', { mayVoteInTerm: () => true }],
-  ['R1 appends without the consistency check', { extendsLog: () => true }],
-  ['R4 commits unverified entries', { followerCommit: ({ leaderCommit }) => leaderCommit }],
-])('the safety checks detect a replica with a broken rule: %s', mutantTest, (name, broken) =>
-  pinned.expectDetected(name, withBrokenRule(run, broken)),
+const canBeLost = /a committed entry can be lost/;
+const tooFewCopies = /too few copies/;
+const staleRead = /a stale read/;
+
+const offersUnstored: Broken = { offerRules: { offeredIndex: ({ lastSent }) => lastSent } };
+
+test.each<[string, Broken, RegExp?]>([
+  ['E3 votes for any log', { rules: { isUpToDate: () => true } }],
+  ['E4 votes more than once per term', { rules: { mayVoteInTerm: () => true } }],
+  ['R1 appends without the consistency check', { rules: { extendsLog: () => true } }],
+  ['R4 commits unverified entries', { rules: { followerCommit: ({ leaderCommit }) => leaderCommit } }],
+  ['M1 allows concurrent membership changes', { rules: { isChangeFree: () => true } }],
+  ['M19 adds a banned member', { rules: { mayComeIn: () => true } }, /banned/],
+  ['Q1 reads with an outdated commit index', { rules: { knowsCommit: () => true } }, staleRead],
+  ['Q10 reads without the offered entries', { offerRules: { readIndex: ({ commit }) => commit } }, staleRead],
+  ['W1 commits alone too early', { rules: { mayDecideAlone: ({ isOtherSilent }) => isOtherSilent } }, canBeLost],
+  ['W2 commits alone past a membership change', { rules: { commitAlone: ({ match }) => match } }],
+  ['W5 hands over its vote unconditionally', { rules: { mayLeaveVote: () => true } }, canBeLost],
+  ['R28 offers entries that the leader has not stored', offersUnstored, tooFewCopies],
+  [
+    "W9 counts a learner's copy under any configuration",
+    { offerRules: { countsLearner: (of) => standard.countsLearner({ ...of, mayCommitAlone: true }) } },
+    tooFewCopies,
+  ],
+])('the random schedules detect a broken rule: %s', mutantTest, (name, broken, expected = /./) =>
+  pinned.expectDetected(name, {
+    detects: (seed) => expected.test(playSeed(seed, broken).error?.message ?? ''),
+    passes: (seed) => playSeed(seed).error === null,
+    candidates: firstSeeds(20_000),
+  }),
 );
+
+test('a failure is reported with its seed, the command that repeats it, and a shrunk schedule', () => {
+  const seed = firstSeeds(200).find((candidate) => playSeed(candidate, offersUnstored).error !== null) ?? expect.fail();
+  const outcome = playSeed(seed, offersUnstored);
+  const report = explain(seed, outcome, offersUnstored);
+  const steps = report.split('\n').filter((line) => /^ {2}[a-e]: /.test(line));
+  expect(report).toContain(`CHAOS_SEED=${seed} CHAOS_SCHEDULES=1`);
+  expect(steps.length).toBeLessThan(outcome.steps.length / 2);
+  expect(steps.join('\n')).toMatch(/deliver AppendEntries from . .*offered:\d/);
+  expect(report.split('\n').at(-1)).toMatch(tooFewCopies);
+});

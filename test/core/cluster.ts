@@ -285,7 +285,7 @@ export class Member {
   /** Restores the state machine from the newest snapshot, if that snapshot is ahead of the applied index. */
   #restore(): void {
     const { snapshot = null } = this.disk.state;
-    if (snapshot === null || snapshot.index <= this.raft.status().applied) return;
+    if (snapshot === null || snapshot.index <= this.raft.appliedIndex) return;
     this.applied = decodeMachine(this.disk.read(snapshot) ?? new Uint8Array(0));
     this.#restored = snapshot.index;
     this.raft.applied(snapshot.index);
@@ -334,14 +334,19 @@ export class Member {
     return snapshot;
   }
 
-  /** Applies the committed entries. */
-  apply(): void {
+  /** Whether the state machine has entries or a snapshot to apply. */
+  get isBehind(): boolean {
+    return this.committed.length > 0 || (this.disk.state.snapshot?.index ?? 0) > this.raft.appliedIndex;
+  }
+
+  /** Applies the committed entries, or the first `count` of them. */
+  apply(count: number = Infinity): void {
     this.#restore();
-    const last = this.committed.at(-1);
+    const batch = this.committed.splice(0, count);
+    const last = batch.at(-1);
     // Skip entries that the restored snapshot already includes.
-    this.applied.push(...this.committed.filter(({ index }) => index > this.#restored));
-    this.committed.length = 0;
-    if (last !== undefined && last.index > this.raft.status().applied) this.raft.applied(last.index);
+    this.applied.push(...batch.filter(({ index }) => index > this.#restored));
+    if (last !== undefined && last.index > this.raft.appliedIndex) this.raft.applied(last.index);
   }
 
   /** Simulates a crash and restarts the replica from its durable state. */
@@ -373,6 +378,8 @@ export interface ClusterInit {
   readonly take?: (raft: Raft, name: string) => Ready | null;
   /** If true, the members emit no trace events. */
   readonly isSilent?: boolean;
+  /** If false, the trace omits details such as the evaluations of rules, which is much faster. */
+  readonly traceDetails?: boolean;
   /** The initial disk state by member name. Members that are not listed start with an empty log. */
   readonly disks?: Readonly<Record<string, { readonly log?: string } & Partial<HardState>>>;
 }
@@ -383,6 +390,8 @@ export class Cluster {
   readonly wire: Message[] = [];
   readonly #members: Map<string, Member> = new Map();
   readonly #init: ClusterInit;
+  /** The configuration before the first membership change. */
+  readonly firstConfiguration: Configuration;
   readonly #cut: Set<string> = new Set();
   readonly #take: (raft: Raft, name: string) => Ready | null;
 
@@ -395,6 +404,7 @@ export class Cluster {
       ...founding,
       start: { ...founding.start, configuration: { ...founding.start.configuration, ...(configuration as object) } },
     };
+    this.firstConfiguration = empty.start.configuration;
     for (const name of members) {
       const { log = '', ...hardState } = disks[name] ?? {};
       this.join(name, { ...empty, hardState: { ...empty.hardState, ...hardState }, entries: entries(log) });
@@ -417,6 +427,7 @@ export class Cluster {
         random: seededRandom(seed + place + 1000 * runs++),
         options: { ...options, ...optionsOf[name] },
         ...(!isSilent && { trace: (event: TraceEvent) => this.trace.push(event) }),
+        traceDetails: this.#init.traceDetails ?? true,
         ...(rules && { rules }),
         ...(links && { links }),
         ...this.#init.offers,
@@ -425,6 +436,12 @@ export class Cluster {
     const member = new Member(node(name), state, start);
     this.#members.set(name, member);
     return member;
+  }
+
+  /** Returns whether a member is a server, which keeps its vote when it shuts down. */
+  isServer(name: string): boolean {
+    const { options, optionsOf } = this.#init;
+    return (optionsOf?.[name]?.leavesVote ?? options?.leavesVote) === false;
   }
 
   member(name: string): Member {

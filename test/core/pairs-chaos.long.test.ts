@@ -1,112 +1,18 @@
 /**
- * Random schedules for groups that mostly have two voters (rules W1 to W6). Members shut down gracefully and return,
- * crash or are partitioned, a third member is promoted and demoted, and disks are slow. The seed identifies a failing
- * schedule.
+ * Scenarios for groups of two voters (rules W1 to W6), in which the leader departs at a delicate moment. The seed
+ * chooses the order of the steps around that moment.
  */
 import { expect, test } from 'vitest';
-import { isVoter, type MembershipStep } from '../../src/core/configuration.ts';
 import { type Random, seededRandom } from '../../src/core/random.ts';
 import { type Rules, standardRules } from '../../src/core/safety-rules.ts';
 import { mutantTest, PinnedSeeds } from '../pinned-seeds.ts';
 import { bytes, Cluster, ledBy, type Member, node } from './cluster.ts';
 import { allAsk, SafetyChecker, withBrokenRule } from './safety.ts';
 
-interface Exam {
-  /** The total number of committed entries. */
-  commits: number;
-  /** The number of elections won in a two-voter group without a vote response from the other voter. */
-  wonAlone: number;
-}
-
 const names = ['a', 'b', 'c'];
 
 /** Options that make `a` act like a server process: it does not hand over its vote on shutdown. */
 const process = { a: { leavesVote: false } };
-
-/** Promotes or demotes a random member, with a bias towards two voters. */
-function changeVoters(cluster: Cluster, leader: string, random: Random): void {
-  const { raft } = cluster.member(leader);
-  if (raft.role !== 'leader') return;
-  const id = node(names[random.below(names.length)] ?? 'a');
-  const { voters } = raft.configuration;
-  const kind = isVoter(raft.configuration, id) ? 'add-learner' : 'add-voter';
-  if (kind === 'add-learner' && voters.length <= 1 + random.below(2)) return;
-  if (kind === 'add-voter' && voters.length >= 2 && random.below(3) > 0) return;
-  const steps: MembershipStep[] = [{ kind, id }];
-  raft.proposeMembership(steps);
-}
-
-function run(seed: number, rules: Rules = standardRules, offers = {}): Exam {
-  const random = seededRandom(seed);
-  const chance = (perMille: number): boolean => random.below(1000) < perMille;
-  const cluster = new Cluster({
-    seed,
-    rules,
-    members: names,
-    configuration: { voters: ['a', 'b'], learners: ['c'] },
-    options: { electionTicks: 4, heartbeatTicks: 1, preVote: seed % 4 > 0 },
-    optionsOf: seed % 4 === 2 ? process : {},
-    offers,
-  });
-  const safety = new SafetyChecker(cluster);
-  // In every third schedule, drivers often pass in further events before they call `ready`.
-  const work = (name: string): void => {
-    if (seed % 3 > 0 || chance(500)) cluster.work(name);
-  };
-  let proposed = 0;
-  for (let i = 0; i < 1500; i++) {
-    const leader = cluster.leader ?? 'a';
-    const name = (chance(300) ? leader : names[random.below(names.length)]) ?? 'a';
-    const member = cluster.member(name);
-    if (chance(250)) {
-      member.raft.tick();
-    } else if (chance(60)) {
-      cluster.member(leader).raft.propose(bytes(String(proposed++)));
-      work(leader);
-    } else if (chance(20)) {
-      changeVoters(cluster, leader, random);
-      work(leader);
-    } else if (chance(13)) {
-      cluster.member(leader).raft.transferLeadership(node(name), true);
-      work(leader);
-    } else if (chance(12)) {
-      member.raft.leave();
-      cluster.work(name);
-      for (const [other, { raft }] of cluster.members) if (other !== name) raft.reportUnreachable(node(name));
-      if (chance(500)) member.restart();
-    } else if (chance(22)) {
-      member.restart();
-    } else if (chance(25)) {
-      cluster.heal();
-      if (chance(600)) cluster.isolate(name);
-    } else if (chance(30)) {
-      member.slowDisk = !member.slowDisk;
-    } else if (chance(32)) {
-      member.slowMachine = !member.slowMachine;
-    } else if (member.disk.queue.length > 0 && chance(600)) {
-      member.flush();
-    } else if (member.committed.length > 0 && chance(600)) {
-      member.apply();
-    } else {
-      const [message] = cluster.wire.splice(random.below(Math.min(6, Math.max(1, cluster.wire.length))), 1);
-      if (message !== undefined && !chance(30)) cluster.deliver(message);
-    }
-    work(name);
-    safety.check();
-  }
-  return { commits: safety.commits, wonAlone: wonAlone(cluster) };
-}
-
-function wonAlone({ trace }: Cluster): number {
-  let granted = new Set<string>();
-  let count = 0;
-  for (const event of trace) {
-    if (event.name === 'BecomeCandidate') granted = new Set();
-    if (event.name === 'ReceiveRequestVoteResponse') granted.add(event.message.from);
-    if (event.name === 'BecomeLeader' && event.conf[0].length === 2 && granted.size < 2) count++;
-  }
-  return count;
-}
 
 const seeds = Array.from({ length: 30 }, (_, i) => i + 1);
 
@@ -118,27 +24,7 @@ function named<Result>(seed: number, play: (seed: number) => Result): Result {
   }
 }
 
-test('W1 W4 W6 groups of two stay safe on random schedules', () => {
-  const exams = seeds.map((seed) => named(seed, run));
-  const total = (of: keyof Exam): number => exams.reduce((sum, exam) => sum + exam[of], 0);
-  expect(total('commits')).toBeGreaterThan(10 * seeds.length);
-  expect(total('wonAlone')).toBeGreaterThan(seeds.length / 3);
-});
-
-test('R28 W9 groups of two stay safe on random schedules with commit offers', () => {
-  // Every second of these has a server.
-  const exams = seeds.map((seed) => named(2 * seed, (even) => run(even, standardRules, allAsk)));
-  expect(exams.reduce((sum, { commits }) => sum + commits, 0)).toBeGreaterThan(10 * seeds.length);
-});
-
 const pinned = new PinnedSeeds(import.meta.url);
-
-test.each<[string, Partial<Rules>]>([
-  ['W2 commits alone past a membership change', { commitAlone: ({ match }) => match }],
-  ['W5 hands over its vote unconditionally', { mayLeaveVote: () => true }],
-])('the random schedules detect a broken rule: %s', mutantTest, (name, broken) =>
-  pinned.expectDetected(name, withBrokenRule(run, broken)),
-);
 
 /** Runs one random step: completes a disk task, applies entries, or delivers one of the four oldest messages. */
 function goOn(cluster: Cluster, member: Member, random: Random): void {
@@ -279,7 +165,7 @@ test.each(moments)('R28 W9 no early commit is lost when the leader departs just 
   for (const seed of seeds) named(seed, () => leaveDuringChange(seed, moment, standardRules, allAsk));
 });
 
-const unsafe = /different entries|another entry|conflicts with a committed entry|two leaders|lacks/;
+const unsafe = /different entries|another entry|conflicts with a committed entry|two leaders|lacks|can be lost/;
 
 test.each<[string, string, Partial<Rules>]>([
   ['W1 commits alone too early', 'third voter is demoted', { mayDecideAlone: ({ isOtherSilent }) => isOtherSilent }],

@@ -1,21 +1,20 @@
 /**
- * Checks the safety properties of figure 3 of the Raft paper across a cluster. Tests run the checks after every step,
- * and most steps change no log, so only the logs that changed are compared again.
+ * Checks the safety properties of figure 3 of the Raft paper across a cluster, and the checks of `disk-checker.ts`.
+ * Tests run the checks after every step, and most steps change no log, so only the logs that changed are compared
+ * again. An error's message names the property before its colon.
  */
+import { fail } from 'node:assert';
 import type { RaftInit } from '../../src/core/raft.ts';
 import { type Rules, standardRules } from '../../src/core/safety-rules.ts';
-import type { Entry, NodeId, Term } from '../../src/core/types.ts';
+import type { Entry, Index, NodeId, Term } from '../../src/core/types.ts';
 import { failureOf, firstSeeds, type MutantRuns } from '../pinned-seeds.ts';
 import type { Cluster, Member } from './cluster.ts';
+import { DiskChecker } from './disk-checker.ts';
 
 /** The `offers` of a cluster in which every member asks for commit offers, and every learner can be a second copy. */
 export const allAsk: Pick<RaftInit, 'offerRequests'> = {
   offerRequests: { asksForOffers: () => true, isRecoverySource: () => true },
 };
-
-export function demand(holds: boolean, what: string): void {
-  if (!holds) throw new Error(what);
-}
 
 /** Returns the runs of a random schedule with a broken rule, which count as detected if their error matches `wrong`. */
 export function withBrokenRule(
@@ -37,120 +36,146 @@ export const same = (one: Entry | undefined, other: Entry | undefined): boolean 
 
 /** The state of a member at the last check. */
 interface Examined {
+  /** The whole log. Committed entries stand for its compacted part. */
   log: readonly Entry[];
+  commit: Index;
   /** The member's list of applied entries. It grows, or a restart or a snapshot replaces it. */
   applied: readonly Entry[];
   /** The number of entries in `applied` that were already checked. */
   appliedCount: number;
+  /** The term in which the member was leader, if it was. */
+  ledTerm: Term | null;
 }
 
 function hasLog({ raft }: Member, log: readonly Entry[]): boolean {
-  return raft.lastIndex === log.length && log.every((entry, i) => raft.entryAt(i + 1) === entry);
+  if (raft.lastIndex !== log.length) return false;
+  if (raft.lastTerm !== (log.at(-1)?.term ?? 0)) return false;
+  for (let i = raft.startIndex; i < log.length; i++) if (raft.entryAt(i + 1) !== log[i]) return false;
+  return true;
 }
 
 export class SafetyChecker {
   readonly #cluster: Cluster;
+  readonly #disks: DiskChecker;
   readonly #leaders: Map<Term, NodeId> = new Map();
+  /** Every entry that any member has considered committed. */
   readonly #committed: Entry[] = [];
-  /** The log of each leader at the last check, to verify that leaders only append. */
-  readonly #leaderLogs: Map<string, readonly Entry[]> = new Map();
-  readonly #examined: Map<string, Examined> = new Map();
-  /** The last leader log verified to contain all committed entries, and the number of those entries. */
-  #complete: { readonly log: readonly Entry[]; readonly count: number } = { log: [], count: 0 };
+  /** The highest term in which a member was the first to commit an entry. */
+  #commitTerm: Term = 0;
+  /** The highest index that the trace has reported as committed. */
+  #tracedCommit: Index = 0;
+  /** The members that committed an index before their leader did, and whose copies are not counted yet. */
+  readonly #early: { readonly member: NodeId; readonly index: Index }[] = [];
+  readonly #examined: Map<Member, Examined> = new Map();
   #seen = 0;
+  earlyCommits = 0;
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
+    this.#disks = new DiskChecker(cluster, this.#committed);
   }
 
+  /** The highest index that any member has committed. */
   get commits(): number {
     return this.#committed.length;
   }
 
-  get leaderChanges(): number {
-    return this.#leaders.size;
+  /** @param changed the members that have taken a step since the last check */
+  check(changed: readonly Member[] = [...this.#cluster.members.values()]): void {
+    this.#readTrace();
+    for (const member of changed) this.#recordCommits(member);
+    for (const member of changed) {
+      this.#checkLog(member);
+      this.#stateMachineSafety(member);
+    }
+    for (const member of this.#cluster.members.values()) this.#leaderCompleteness(member);
+    for (const { member, index } of this.#early.splice(0)) {
+      this.#disks.checkCopies(index, member, this.#leaders.get(this.#committed[index - 1]?.term ?? 0));
+      this.earlyCommits++;
+    }
+    this.#disks.checkElections();
   }
 
-  check(): void {
-    this.#electionSafety();
-    const changed = this.#changedLogs();
-    this.#leadersOnlyAppend();
-    this.#logMatching(changed);
-    this.#stateMachineSafety();
-    this.#leaderCompleteness();
+  #examinedOf(member: Member): Examined {
+    const known = this.#examined.get(member);
+    if (known !== undefined) return known;
+    const examined = { log: [], commit: 0, applied: [], appliedCount: 0, ledTerm: null };
+    this.#examined.set(member, examined);
+    return examined;
   }
 
-  #electionSafety(): void {
+  #readTrace(): void {
     const { trace } = this.#cluster;
     for (; this.#seen < trace.length; this.#seen++) {
       const event = trace[this.#seen];
-      if (event?.name !== 'BecomeLeader') continue;
-      demand(!this.#leaders.has(event.state.term), `term ${event.state.term} has two leaders`);
-      this.#leaders.set(event.state.term, event.node);
-    }
-  }
-
-  #changedLogs(): Set<readonly Entry[]> {
-    const changed: Set<readonly Entry[]> = new Set();
-    for (const [name, member] of this.#cluster.members) {
-      let examined = this.#examined.get(name);
-      if (examined === undefined) {
-        examined = { log: [], applied: [], appliedCount: 0 };
-        this.#examined.set(name, examined);
-      }
-      if (hasLog(member, examined.log)) continue;
-      examined.log = member.entries;
-      changed.add(examined.log);
-    }
-    return changed;
-  }
-
-  #leadersOnlyAppend(): void {
-    for (const [name, { log }] of this.#examined) {
-      const { role, term } = this.#cluster.member(name).raft;
-      if (role !== 'leader') continue;
-      const before = this.#leaderLogs.get(`${name} ${term}`) ?? [];
-      if (before === log) continue;
-      demand(
-        before.every((entry, i) => log[i] === entry),
-        `${name} rewrote its log while it led term ${term}`,
-      );
-      this.#leaderLogs.set(`${name} ${term}`, log);
-    }
-  }
-
-  #logMatching(changed: ReadonlySet<readonly Entry[]>): void {
-    for (const one of changed) {
-      for (const { log: other } of this.#examined.values()) {
-        let i = Math.min(one.length, other.length) - 1;
-        while (i >= 0 && one[i]?.term !== other[i]?.term) i--;
-        for (; i >= 0; i--) demand(same(one[i], other[i]), `two logs differ at ${i + 1}, before an equal term`);
+      if (event === undefined) continue;
+      const { term, commit } = event.state;
+      if (event.name === 'BecomeLeader') {
+        if (this.#leaders.has(term)) fail(`two leaders: in term ${term}`);
+        this.#leaders.set(term, event.node);
+      } else if (event.name === 'Commit') {
+        const first = Math.max(this.#tracedCommit, this.commits) + 1;
+        if (event.role !== 'leader') {
+          for (let index = first; index <= commit; index++) this.#early.push({ member: event.node, index });
+        }
+        this.#tracedCommit = Math.max(this.#tracedCommit, commit);
+      } else if ('message' in event && event.message.kind === 'TimeoutNow' && event.message.from === event.node) {
+        this.#disks.recordVote(event.message);
       }
     }
   }
 
-  #stateMachineSafety(): void {
-    for (const [name, examined] of this.#examined) {
-      const { applied } = this.#cluster.member(name);
-      if (examined.applied !== applied) Object.assign(examined, { applied, appliedCount: 0 });
-      for (let i = examined.appliedCount; i < applied.length; i++) {
-        const entry = applied[i];
-        demand(entry?.index === i + 1, `${name} applied ${entry?.index} at ${i + 1}`);
-        if (entry !== undefined) this.#committed[i] ??= entry;
-        demand(same(this.#committed[i], entry), `two members applied different entries at ${i + 1}`);
+  #recordCommits(member: Member): void {
+    const { id, raft } = member;
+    const examined = this.#examinedOf(member);
+    for (let i = Math.max(examined.commit, raft.startIndex); i < raft.commit; i++) {
+      const entry = raft.entryAt(i + 1) ?? fail(`a commit beyond the log: ${id} at ${i + 1}`);
+      if (i === this.commits) {
+        this.#committed.push(entry);
+        this.#commitTerm = Math.max(this.#commitTerm, raft.term);
       }
-      examined.appliedCount = applied.length;
+      if (!same(this.#committed[i], entry)) fail(`two members committed different entries: ${id} at ${i + 1}`);
+    }
+    examined.commit = raft.commit;
+  }
+
+  /** Checks that leaders only append, and the Log Matching Property. */
+  #checkLog(member: Member): void {
+    const { id, raft } = member;
+    const examined = this.#examinedOf(member);
+    const { log: before, ledTerm } = examined;
+    examined.ledTerm = raft.role === 'leader' ? raft.term : null;
+    if (hasLog(member, before)) return;
+    const log = [...this.#committed.slice(0, raft.startIndex), ...member.entries];
+    examined.log = log;
+    if (ledTerm !== null && ledTerm === examined.ledTerm && !before.every((entry, i) => same(log[i], entry))) {
+      fail(`a leader rewrote its log: ${id} in term ${ledTerm}`);
+    }
+    for (const { log: other } of this.#examined.values()) {
+      let i = Math.min(log.length, other.length) - 1;
+      while (i >= 0 && log[i]?.term !== other[i]?.term) i--;
+      for (; i >= 0; i--) if (!same(log[i], other[i])) fail(`two logs differ before an equal term: at ${i + 1}`);
     }
   }
 
-  #leaderCompleteness(): void {
-    const name = this.#cluster.leader;
-    const newest = Math.max(0, ...[...this.#cluster.members.values()].map(({ raft }) => raft.term));
-    if (name === undefined || this.#cluster.member(name).raft.term < newest) return;
-    const { log = [] } = this.#examined.get(name) ?? {};
-    const count = this.#committed.length;
-    if (this.#complete.log === log && this.#complete.count === count) return;
-    this.#committed.forEach((entry, i) => demand(same(log[i], entry), `leader ${name} lacks committed entry ${i + 1}`));
-    this.#complete = { log, count };
+  #stateMachineSafety(member: Member): void {
+    const { id, applied } = member;
+    const examined = this.#examinedOf(member);
+    for (let i = examined.applied === applied ? examined.appliedCount : 0; i < applied.length; i++) {
+      if (applied[i]?.index !== i + 1 || !same(this.#committed[i], applied[i])) {
+        fail(`two members applied different entries: ${id} at ${i + 1}`);
+      }
+    }
+    examined.applied = applied;
+    examined.appliedCount = applied.length;
+  }
+
+  /** By the Log Matching Property, a leader that has the last committed entry has all of them. */
+  #leaderCompleteness(member: Member): void {
+    const { log, ledTerm } = this.#examinedOf(member);
+    if (ledTerm === null || ledTerm < this.#commitTerm) return;
+    if (!same(log[this.commits - 1], this.#committed.at(-1))) {
+      fail(`a leader lacks a committed entry: ${member.id} at ${this.commits}`);
+    }
   }
 }
