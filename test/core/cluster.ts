@@ -340,9 +340,9 @@ export class Member {
   }
 
   /** Applies the committed entries, or the first `count` of them. */
-  apply(count: number = Infinity): void {
+  apply(count?: number): void {
     this.#restore();
-    const batch = this.committed.splice(0, count);
+    const batch = this.committed.splice(0, count ?? Infinity);
     const last = batch.at(-1);
     // Skip entries that the restored snapshot already includes.
     this.applied.push(...batch.filter(({ index }) => index > this.#restored));

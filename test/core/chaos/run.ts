@@ -1,6 +1,6 @@
 /**
- * Plays a schedule on a `Cluster`, and checks it after every step. Delivering, writing, applying and calling `ready` are
- * separate steps. A step that is not possible does nothing, so any part of a schedule can be played.
+ * Plays a schedule on a `Cluster`, and checks it after every step. Delivering, writing, applying and calling `ready`
+ * are separate steps. A step that is not possible does nothing, so any part of a schedule can be played.
  */
 import { fail } from 'node:assert';
 import { isJoint, membersOf } from '../../../src/core/configuration.ts';
