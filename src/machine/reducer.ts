@@ -252,6 +252,7 @@ export function defineMachine<State, Command, Result = void>(
  * parameter keeps three explicit type arguments from selecting this overload.
  * @throws RaftError INVALID_ARGUMENT if an option is invalid, such as an initial state that is not plain data
  */
+// oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- the number of type parameters matters
 export function defineMachine<State, Command, Output, _OnlyInferred>(
   options: PeopleMachineOptions<State, Command, unknown> & Returning<State, Command, AuthoredContext, Output>,
 ): PeopleMachine<State, Command, ResultOf<Output>>;
@@ -260,6 +261,7 @@ export function defineMachine<State, Command, Output, _OnlyInferred>(
  * parameter keeps three explicit type arguments from selecting this overload.
  * @throws RaftError INVALID_ARGUMENT if an option is invalid, such as an initial state that is not plain data
  */
+// oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- the number of type parameters matters
 export function defineMachine<State, Command, Output, _OnlyInferred>(
   options: MachineOptions<State, Command, unknown> & Returning<State, Command, ApplyContext, Output>,
 ): ReducerMachine<State, Command, ResultOf<Output>>;
