@@ -255,7 +255,9 @@ test('different result types are inferred as a union, also with a schema, `may`,
 
 test('an explicit third type argument is the result, also if the reducer returns `any`', () => {
   type Settings = Record<string, unknown>;
-  type Response = { readonly result: unknown };
+  interface Response {
+    readonly result: unknown;
+  }
   const options = { name: 'settings', initial: '' };
   // oxlint-disable-next-line typescript/no-unsafe-assignment -- the test needs a result of type `any`
   const apply = (state: string, json: string) => ({ state, result: JSON.parse(json) });
