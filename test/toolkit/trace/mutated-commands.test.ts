@@ -47,19 +47,25 @@ describe('a command that the state machine mutates', () => {
     ['in the event that commits it', [...both(original, 0), ...both(mutated, 2)]],
     ['in the last event, which commits it', [...both(original, 0), ['a', mutated, 2]]],
     ['in batches of different sizes', [...both(original, 0), ['a', mutated, 2], ['b', twice, 3]]],
+    ['before a restart', [...applied, ['b', original, 0, { event: 'restarts' }], ['b', mutated, 2]]],
+    ['and is read from the disk again', [...applied, ['b', null, 0, { event: 'restarts' }], ['b', mutated, 1]]],
+    ['again after a restart', [...applied, ['b', mutated, 0, { event: 'restarts' }], ['b', twice, 2]]],
+    ['in its printed form', [...both(printed('1'), 0), ['a', printed('1'), 1], ['a', printed('1, 2'), 2]]],
+  ])('%s gives only a note', (_, reports) => {
+    expect(reportOn([runOf(...reports)])).toMatchObject({
+      result: 'ok',
+      notes: expect.arrayContaining([cause]) as unknown,
+    });
+  });
+
+  test.each<[string, Report[]]>([
     ['before a lagging server receives it', [...applied, ['c', mutated, 0], ['c', mutated, 1], ['c', twice, 2]]],
     ['before a lagging server receives and applies it', [...applied, ['c', twice, 2]]],
     ['before the leader sends it again', [['c', original, 0], ...applied, ['c', mutated, 0]]],
     ['and the leader sends before it logs', [...committed, ['a', original, 2], ['c', mutated, 0], ['a', mutated, 2]]],
-    ['before a restart', [...applied, ['b', original, 0, { event: 'restarts' }], ['b', mutated, 2]]],
-    ['again after a restart', [...applied, ['b', mutated, 0, { event: 'restarts' }], ['b', twice, 2]]],
-    [
-      'in its printed form',
-      [...both(printed('1'), 0), ['a', printed('1'), 1], ['a', printed('1, 2'), 2], ['c', printed('1, 2'), 1]],
-    ],
-  ])('%s gives only a note', (_, reports) => {
+  ])('%s fails, with the same note', (_, reports) => {
     expect(reportOn([runOf(...reports)])).toMatchObject({
-      result: 'ok',
+      result: 'violation',
       notes: expect.arrayContaining([cause]) as unknown,
     });
   });

@@ -48,19 +48,6 @@ export function differOnlyInside(one: LoggedCommand, other: LoggedCommand): bool
   );
 }
 
-/** Returns whether `next` keeps all that a change from `before` to `after` kept, as a repetition of it would. */
-export function repeatsChange(before: LoggedCommand, after: LoggedCommand, next: LoggedCommand): boolean {
-  const keeps = (one: unknown, other: unknown, third: unknown, depth: number): boolean => {
-    if (one === undefined || other === undefined || depth > maxDepth) return true;
-    if (!isObject(one) || !isObject(other) || !isObject(third))
-      return areDifferent(one, other) || !areDifferent(one, third);
-    return Object.keys(one).every((name) => keeps(one[name], other[name], third[name], depth + 1));
-  };
-  const [one, other, third] = [before, after, next].map(({ command }) => unpacked(decoded(command)));
-  const areInside = differOnlyInside(before, after) && differOnlyInside(after, next);
-  return isObject(third) && areInside && keeps(one, other, third, 0);
-}
-
 const areDifferent = (one: unknown, other: unknown): boolean => compareValues(one, other, 0) === 'different';
 
 function compareHashes(one: string, other: string): Likeness {

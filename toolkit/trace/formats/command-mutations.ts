@@ -1,9 +1,10 @@
 /**
  * Tells mutated commands from different ones, for `command-safety.ts`. A state machine that keeps a part of a command,
- * and later mutates it, also changes the entry in its server's log. A leader then replicates the mutated command.
+ * and later mutates it, also changes the entry in its server's log. That is excused only within that server: one that
+ * receives the mutated command applies something else than the others did.
  */
 import type { Index, Term } from '../../../src/core/types.ts';
-import { compareCommands, differOnlyInside, repeatsChange } from './command-comparison.ts';
+import { compareCommands, differOnlyInside } from './command-comparison.ts';
 import type { CommandStore } from './command-store.ts';
 
 /** A command that is new in a server's log. Commands are ids in the `CommandStore`. */
@@ -13,8 +14,6 @@ export interface Appearance {
   readonly term: Term;
   readonly command: number;
   readonly row: number;
-  /** The number of earlier events in the trace's causal order. */
-  readonly time: number;
   /** The server's commit index after the event. */
   readonly commit: Index;
 }
@@ -24,8 +23,6 @@ export interface Change extends Appearance {
   readonly previous: number;
   /** Whether the server commits the entry only with this event, so that it may also have overwritten it. */
   readonly isAtCommit: boolean;
-  /** The time after which the server can have sent the command. A leader may send it before it logs it. */
-  readonly sentAfter: number;
 }
 
 /** The highest commit index that each process has reported. */
@@ -66,16 +63,18 @@ export class CommandMutations {
     this.first = mutations[0];
   }
 
-  /**
-   * Returns the command as it was before any mutation. Call it for each appearance, in causal order.
-   * @param commits as at this appearance
-   */
-  originalOf(appearance: Appearance, commits: Commits): number {
+  /** Returns the command as it was before its server mutated it. Call it for each appearance, in causal order. */
+  originalOf(appearance: Appearance): number {
     const { process, command, row } = appearance;
     const entry = this.#entries.get(entryOf(appearance));
     if (entry === undefined) return command;
-    const source = entry.byRow.get(row) ?? this.#sourceOf(appearance, [...entry.byRow.values()], commits);
-    const original = source === undefined ? command : (entry.originals.get(source.process) ?? source.previous);
+    const earlier = entry.originals.get(process);
+    const mutation = entry.byRow.get(row);
+    // After a restart, a server can read its own mutation from its disk.
+    const isReloaded = [...entry.byRow.values()].some(
+      (own) => own.process === process && own.row < row && this.#areSame(own.command, command),
+    );
+    const original = mutation !== undefined || isReloaded ? (earlier ?? mutation?.previous ?? command) : command;
     entry.originals.set(process, original);
     return original;
   }
@@ -96,23 +95,6 @@ export class CommandMutations {
     if (peers.some(({ commit }) => commit === change.commit) || !this.#isInside(change)) return false;
     const isAhead = [...commits].every(([process, commit]) => process === change.process || commit < change.commit);
     return others.length > 0 || isAhead;
-  }
-
-  /** Returns the mutation whose result a server has received, or has read from its disk. */
-  #sourceOf(appearance: Appearance, mutations: readonly Change[], commits: Commits): Change | undefined {
-    const { index, command, time, commit } = appearance;
-    const earlier = mutations.filter(
-      ({ process, sentAfter }) => sentAfter < time && (commits.get(process) ?? 0) >= index,
-    );
-    const copied = earlier.find((mutation) => this.#areSame(mutation.command, command) && this.#isInside(mutation));
-    if (copied !== undefined) return copied;
-    // A server that receives and applies the entries in one event has mutated the command once more.
-    const next = this.#commands.get(command);
-    return earlier.find(
-      (mutation) =>
-        mutation.commit <= commit &&
-        repeatsChange(this.#commands.get(mutation.previous), this.#commands.get(mutation.command), next),
-    );
   }
 
   #isInside({ previous, command }: Change): boolean {

@@ -85,8 +85,6 @@ class Sightings {
 interface Logged {
   readonly state: State;
   readonly commands: NumberList | undefined;
-  /** When the process reported that log, as in `Appearance.time`. */
-  readonly reportedAt: number;
 }
 
 /** Counts from the end of the list, because a dummy and compacted entries are removed only from the terms. */
@@ -173,7 +171,6 @@ class CommandJudge {
   readonly #sources: Map<string, { count: number; readonly processes: Set<string> }> = new Map();
   /** The highest index that a snapshot can cover so far. */
   #committed: Index = 0;
-  #time = 0;
 
   constructor(table: EventTable, histories: Histories, mutations: CommandMutations | null) {
     this.#mutations = mutations;
@@ -190,16 +187,13 @@ class CommandJudge {
     for (const step of stepsOf(table)) {
       const { row, state } = step;
       const before = logs.get(state.id);
-      const hasLog = table.stateAt(row).log !== undefined;
-      const commands = hasLog ? table.commands.idsAt(row) : before?.commands;
-      const reportedAt = hasLog ? this.#time : (before?.reportedAt ?? 0);
+      const commands = table.stateAt(row).log === undefined ? before?.commands : table.commands.idsAt(row);
       const isKnown = state.isLogReported && !table.hasMark(row, 'unknownStart');
-      const now = { state, commands: isKnown ? commands : undefined, reportedAt };
+      const now = { state, commands: isKnown ? commands : undefined };
       logs.set(state.id, now);
       this.#judge(step, now, before);
       const process = table.processAt(row);
       this.commits.set(process, Math.max(this.commits.get(process) ?? 0, state.commit));
-      this.#time++;
       // After a change, the conflicts may all be mutations, and the second check needs every one of those.
       if (this.#conflicts.length >= limit && this.changes.length === 0) break;
     }
@@ -233,13 +227,11 @@ class CommandJudge {
       if (!isNew && !isNewlyCommitted) continue;
       if (mayBeDummy && isFiller(this.#table.commands.get(command), index)) continue;
       const caveat = isIndexGuessed ? 'index' : mayBeDummy ? 'dummy' : null;
-      const appearance = { process, index, term, command, row, time: this.#time, commit };
+      const appearance = { process, index, term, command, row, commit };
       // A dummy can replace a command only when the log's start moves.
       const isSameEntry = caveat === null || (caveat === 'dummy' && before?.state.log.start === log.start);
       if (isNew && isSameEntry && before !== undefined) this.#noteChange(appearance, before);
-      const original = isNew
-        ? this.#mutations?.originalOf(appearance, this.commits)
-        : this.#mutations?.lastOriginalOf(appearance);
+      const original = isNew ? this.#mutations?.originalOf(appearance) : this.#mutations?.lastOriginalOf(appearance);
       const sighting = { command: original ?? command, row, caveat } as const;
       if (isNew) this.#noteSource(sighting);
       if (isNew) this.#compare('matching', index, term, sighting);
@@ -249,13 +241,12 @@ class CommandJudge {
 
   /** Records a command that replaces another in a committed entry. */
   #noteChange(appearance: Appearance, before: Logged): void {
-    const { process, index, term, command, time, commit } = appearance;
+    const { process, index, term, command, commit } = appearance;
     const previous = commandAt(before, index);
     if (this.#mutations !== null || previous === noCommand || before.state.log.termAt(index) !== term) return;
     const isAtCommit = index > (this.commits.get(process) ?? 0);
     if ((isAtCommit && index > commit) || this.#comparisonOf(previous, command).likeness === 'same') return;
-    const sentAfter = before.state.role === 'leader' ? before.reportedAt : time;
-    this.changes.push({ ...appearance, previous, isAtCommit, sentAfter });
+    this.changes.push({ ...appearance, previous, isAtCommit });
   }
 
   #isIndexGuessed(row: number, { id, log, isStartGuessed }: State): boolean {
