@@ -225,7 +225,7 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   splits: {
     sources: within('src/features/recovery', 'split-watch.ts', 'survivor.ts', 'list-copies.ts'),
-    tests: within('test/features/recovery', 'split-watch', 'split.long'),
+    tests: within('test/features/recovery', 'split-watch', 'list-copies', 'split.long'),
   },
   'hosting-limits': {
     sources: within('src/server/hosting/groups', 'memory-budget.ts', 'session-exemption.ts', 'size-limit.ts'),
@@ -246,15 +246,9 @@ export const areas: Readonly<Record<string, Area>> = {
     sources: ['src/member/commands/optimistic-state.ts'],
     tests: within('test', 'member/commands/optimistic-state', 'group/predictions', 'group/optimistic'),
   },
-  newcomers: {
-    sources: within(
-      'src',
-      'core/snapshot-sender.ts',
-      'host/opening-options.ts',
-      'member/member-components.ts',
-      'member/snapshots/snapshots.ts',
-    ),
-    tests: within('test', 'core/newcomers', 'host/newcomers-skip-log'),
+  'snapshot-sender': {
+    sources: ['src/core/snapshot-sender.ts'],
+    tests: within('test', 'core/newcomers', 'core/snapshot', 'host/newcomers-skip-log'),
   },
   'release-check': {
     sources: [

@@ -29,10 +29,12 @@ class Proposer {
   readonly #proposals = { list: [] as { -readonly [Field in keyof ProposalHandle]: ProposalHandle[Field] }[] };
   /** How often the optimistic state has looked at a pending command. */
   visits = 0;
+  author: null | undefined;
   readonly #optimistic = new OptimisticState({
     id: 'me' as NodeId,
     machine: this.#replica,
     proposals: this.#proposals,
+    author: () => this.author,
     position: () => ({ index: this.#index, term: 1 }),
   });
 
@@ -141,4 +143,11 @@ test("a new command is previewed after another member's command that has followe
   proposer.commitOther('x');
   proposer.propose('b');
   expect(proposer.look().state).toEqual(['a', 'x', 'b']);
+});
+
+test('the commands of a user who may not write are not previewed', () => {
+  const proposer = new Proposer();
+  proposer.author = null;
+  proposer.propose('a');
+  expect([proposer.look(), proposer.outcomes()]).toEqual([{ state: [], tries: 0 }, [null]]);
 });
