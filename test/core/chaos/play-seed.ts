@@ -1,11 +1,12 @@
 /** Plays the random schedule of a seed, and explains a failure. */
 import type { Message } from '../../../src/core/types.ts';
 import { story } from '../cluster.ts';
-import { type Broken, Run, type Setup, type Step } from './run.ts';
+import { type Broken, Run, type Step } from './run.ts';
 import { drawSetup, Scheduler } from './scheduler.ts';
 
 export interface Outcome {
   readonly run: Run;
+  /** The steps before the recovery. */
   readonly steps: readonly Step[];
   /** The error of the failed check; null if the schedule passed. */
   readonly error: Error | null;
@@ -63,32 +64,43 @@ function describeStep(run: Run, step: Step): string {
   return `${member}: ${kind} ${message === undefined ? fieldsOf(fields) : describeMessage(message)}`.trim();
 }
 
-/** Plays steps and the recovery. Adds a line for each step to `lines`, with the state in which it leaves its member. */
-function replay(setup: Setup, broken: Broken, steps: readonly Step[], lines?: string[]): Error | null {
-  const run = new Run(setup, broken);
-  return errorOf(() => {
-    for (const step of steps) {
-      lines?.push(describeStep(run, step));
-      run.play(step);
-      const { role, term, commit, durableIndex, lastIndex } = run.cluster.member(step.member).raft;
-      lines?.push(`${lines.pop()} -> ${role} of ${term}, commit ${commit}, stored ${durableIndex} of ${lastIndex}`);
-    }
-    lines?.push('all faults end');
-    run.recover();
-  });
+/** Plays steps, and adds a line for each to `lines`, with the state in which it leaves its member. */
+function playDescribed(run: Run, steps: readonly Step[], lines: string[]): void {
+  for (const step of steps) {
+    lines.push(describeStep(run, step));
+    run.play(step);
+    const { role, term, commit, durableIndex, lastIndex } = run.cluster.member(step.member).raft;
+    lines.push(`${lines.pop()} -> ${role} of ${term}, commit ${commit}, stored ${durableIndex} of ${lastIndex}`);
+  }
 }
 
 /** Returns the report of a failed seed: the error, how to run the seed again, and its shrunk schedule. */
-export function explain(seed: number, { steps, error }: Outcome, broken: Broken = {}): string {
+export function explain(seed: number, { run: failed, steps, error }: Outcome, broken: Broken = {}): string {
   const setup = drawSetup(seed);
-  const shortest = shrink(steps, (fewer) => propertyOf(replay(setup, broken, fewer)) === propertyOf(error));
+  const fails = (candidate: readonly Step[], recovers: boolean): boolean => {
+    const run = new Run(setup, broken);
+    const found = errorOf(() => {
+      for (const step of candidate) run.play(step);
+      if (recovers) run.recover();
+    });
+    return propertyOf(found) === propertyOf(error);
+  };
+  // A safety violation is shown with all of its steps. Only a failure to recover needs the recovery itself.
+  const recovers = !fails(failed.played, false);
+  const whole = recovers ? steps : failed.played;
+  const shortest = shrink(whole, (fewer) => fails(fewer, recovers));
   const lines: string[] = [];
-  const shrunkError = replay(setup, broken, shortest, lines);
+  const shrunkError = errorOf(() => {
+    const run = new Run(setup, broken);
+    playDescribed(run, shortest, lines);
+    lines.push('all faults end');
+    run.recover();
+  });
   return [
     `Seed ${seed} fails: ${error?.message}`,
     `Run it again: CHAOS_SEED=${seed} CHAOS_SCHEDULES=1 npx vitest run test/core/chaos.test.ts`,
     `Setup: ${fieldsOf(setup)}`,
-    `Schedule, shrunk from ${steps.length} to ${shortest.length} steps:`,
+    `Schedule, shrunk from ${whole.length} to ${shortest.length} steps:`,
     ...lines.map((line) => `  ${line}`),
     `  ${shrunkError?.message}`,
   ].join('\n');

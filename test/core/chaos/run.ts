@@ -73,6 +73,8 @@ export class Run {
   readonly awaitingReady: Set<Member> = new Set();
   /** The members that have shut down. Their pending writes can still complete. */
   readonly departed: Set<Member> = new Set();
+  /** The steps so far, including those of the recovery and one that has failed. */
+  readonly played: Step[] = [];
   servedReads = 0;
   readonly #setup: Setup;
   readonly #configurations: ConfigurationChecker = new ConfigurationChecker();
@@ -109,6 +111,7 @@ export class Run {
   /** @throws Error if a check fails */
   play(step: Step): void {
     const member = this.cluster.member(step.member);
+    this.played.push(step);
     if (!this.departed.has(member) || step.kind === 'crash' || step.kind === 'write') this.#perform(member, step);
     else if ('from' in step) this.#takeMessage(step);
     if (this.#setup.isReadyLate && step.kind !== 'ready' && step.kind !== 'leave') {
@@ -149,13 +152,15 @@ export class Run {
   /** Ends all faults. Every member must catch up and every read must end, first without and then with a new command. */
   recover(): void {
     for (const { id: member } of this.departed) this.play({ kind: 'crash', member });
-    this.#areLinksBusy = false;
+    this.play({ kind: 'busy links', member: 'a', isOn: false });
     for (const { id: member } of this.members) this.play({ kind: 'rest', member, isOn: false });
     let leader = this.#converge();
     const before = this.safety.commits;
     for (let attempt = 0; this.safety.commits === before || isJoint(leader.raft.configuration); attempt++) {
       if (attempt === 50) fail(`the group commits nothing: ${JSON.stringify(this.cluster.picture())}`);
-      leader.raft.leaveJoint();
+      if (isJoint(leader.raft.configuration)) {
+        this.play({ kind: 'change', member: leader.id, change: '', transition: 'auto' });
+      }
       this.play({ kind: 'propose', member: leader.id, count: 1 });
       // A leadership transfer blocks proposals until it times out.
       if (attempt > 0) this.#tickAll();
