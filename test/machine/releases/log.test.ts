@@ -17,7 +17,7 @@ import {
   maxVersion,
   sessionId,
 } from '../../../src/machine/log-command.ts';
-import type { MachineDefinition } from '../../../src/machine/machine.ts';
+import type { ApplyContext, MachineDefinition } from '../../../src/machine/machine.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { markSession } from '../../../src/machine/releases/fingerprint.ts';
 import { ReplicatedMachine } from '../../../src/machine/replicated-machine.ts';
@@ -163,11 +163,10 @@ describe('a log', () => {
     expect(machine.stateError).toMatchObject({ code: 'MIGRATION_FAILED' });
   });
 
-  test('previews a command before the log has named a release', () => {
-    const preview = replay(a, start(1002)).machine.preview();
-    const context = { index: 2, term: 1, time: 0, wallTime: 0, proposer: 'page' as NodeId, author: undefined };
-    preview.apply(encodeCommand(a, 'x'), context);
-    expect(preview.state).toEqual(['a', 'a:x']);
+  test('an instance that runs without a log, as for a tool, takes its release from the first command', () => {
+    const instance = merged.create(1002);
+    instance.apply(b.encode('x'), { version: 1002 } as ApplyContext);
+    expect(instance.state).toEqual(['b', 'b:x', 'b>f']);
   });
 
   test('C20 a log-only member follows the version and the sessions', () => {
@@ -249,6 +248,10 @@ describe('a snapshot', () => {
     expect(() => restore(a, replay(plain('0'), write(plain('0'), 'x')))).toThrow('--adopt');
   });
 
+  test('is refused if it ends before the name of its release', () => {
+    expect(() => a.restorer(1002, 1002).end()).toThrow('truncated snapshot');
+  });
+
   test('of a group without any entry opens in a release, whichever code has written it', () => {
     expect(restore(a, replay(plain('0'))).state).toEqual(['a']);
   });
@@ -323,6 +326,14 @@ describe('a group with access control', () => {
     expect([later, statelessMachine].map((code) => begin(code, 1003, 1002).policy.isEnabled)).toEqual([true, true]);
   });
 
+  test('C22 is named by no command of a release without `may`', () => {
+    const machine = begin(release('f', 1003, [guarded, b], { may: 'editor' }), 1002, 1002);
+    machine.apply(signed('owner', b, encodeCommand(b, 'x')), 'device');
+    expect(machine.apply(signed('owner', guarded, encodeCommand(guarded, 'y'), 3), 'device')).toMatchObject({
+      verdict: { kind: 'applied', result: 'a:y' },
+    });
+  });
+
   test("C21 halts if a writer's first command names an unknown release, but not if a reader's does", () => {
     const outcomeOf = (device: string) =>
       begin(guarded, 1002, 1002).apply(signed(device, b, encodeCommand(b, 'x')), 'device');
@@ -349,6 +360,19 @@ describe('a group with access control', () => {
     machine.apply(signed('owner', code, encodeUpgrade(code), 5), 'device');
     machine.apply(signed('owner', code, encodeCommand(code, 'z'), 6), 'device');
     expect(machine.state.filter((item) => item.includes(':')).map((item) => item.at(-1))).toEqual(['x', 'z']);
+  });
+
+  test.each([
+    ['is older', root],
+    ['has skipped its release', release('d', 1005, [root], { may: 'editor' })],
+  ])("P18 halts code that %s at the users that a restore carries into a later version's group", (_, code) => {
+    const rights = new CarriedRights(begin(guarded, 1002, 1002).policy.snapshot() ?? expect.fail());
+    const place = { last: 0, member: 'server.m' as NodeId, wallTime: 0, version: 1002, isUpgrade: false };
+    const data = rights.toEntries(place).at(-1) ?? expect.fail();
+    const machine = new ReplicatedMachine(code, undefined, new AccessTable());
+    expect(machine.apply({ index: 1, term: 2, kind: 'command', data }, 'recovery')).toMatchObject({
+      error: { code: 'UPGRADE_REQUIRED' },
+    });
   });
 
   test('can upgrade after a restore has carried its users back to a release without `may`', () => {
