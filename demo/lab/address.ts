@@ -51,6 +51,9 @@ function looksAt(selection: Selection): string {
   }
 }
 
+/** Returns the id of the lesson that has offered the task in an address, or null. */
+export const readOfferingLesson = (hash: string): string | null => new URLSearchParams(hash.slice(1)).get('after');
+
 export function readSelection(hash: string): Selection {
   const [kind, one = '', other = ''] = (new URLSearchParams(hash.slice(1)).get('look') ?? '').split('.');
   switch (kind) {

@@ -1,10 +1,11 @@
 /** The lab: a whole cluster in one page, on virtual time, to watch and to break. */
 import { lazy, type ReactElement, Suspense, useCallback, useEffect, useMemo, useState } from 'react';
-import { course, neighboursOf } from '../lessons/all.ts';
+import { course, lessons, neighboursOf } from '../lessons/all.ts';
 import { LessonMenu } from '../lessons/lesson-menu.tsx';
 import { LessonPanel } from '../lessons/lesson-panel.tsx';
 import type { Lesson } from '../lessons/lesson.ts';
 import { figure2 } from '../lessons/paper-figures.ts';
+import { PracticeOffer } from '../lessons/practice-offer.tsx';
 import type { Task } from '../tasks/task.ts';
 import { TaskMenu } from '../tasks/task-menu.tsx';
 import { TaskPanel } from '../tasks/task-panel.tsx';
@@ -14,7 +15,7 @@ import { fullNotation, NotationContext } from '../view/notation.ts';
 import { allControls, type Control, ControlsContext } from '../view/offered-controls.ts';
 import type { Selection } from '../view/ring.tsx';
 import { Timeline } from '../view/timeline.ts';
-import { readSelection } from './address.ts';
+import { readOfferingLesson, readSelection } from './address.ts';
 import { isControlled, notify } from './parent-page.ts';
 import { ClusterMenu } from './cluster-menu.tsx';
 import { TimeControls } from './controls.tsx';
@@ -49,7 +50,8 @@ export interface LabProps {
   readonly isKiosk: boolean;
 }
 
-function controlsOf(lesson: Lesson | null, task: Task | null): ReadonlySet<Control> {
+function controlsOf(lesson: Lesson | null, task: Task | null, isBreaking: boolean): ReadonlySet<Control> {
+  if (isBreaking) return new Set(['pause', 'timeline', 'rules']);
   if (lesson !== null) return new Set(lesson.controls);
   return task?.controls === undefined ? allControls : new Set(['pause', ...task.controls]);
 }
@@ -76,12 +78,18 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
   const [firstStep, setFirstStep] = useState(0);
   const [lessonNotation, setLessonNotation] = useState(fullNotation);
   const [task, setTask] = useState<Task | null>(null);
+  const [offeredBy, setOfferedBy] = useState(() => lessons.find(({ id }) => id === readOfferingLesson(location.hash)));
+  /** The student has broken the rule that the open lesson offers. */
+  const [isBreaking, setIsBreaking] = useState(false);
   const [showsAll, setShowsAll] = useState(false);
   const notation = useMemo(() => {
-    if (lesson === null) return fullNotation;
+    if (lesson === null || isBreaking) return fullNotation;
     return showsAll ? new Set([...lessonNotation, ...fullNotation]) : lessonNotation;
-  }, [lesson, lessonNotation, showsAll]);
-  const controls = useMemo(() => (showsAll ? allControls : controlsOf(lesson, task)), [lesson, task, showsAll]);
+  }, [lesson, lessonNotation, showsAll, isBreaking]);
+  const controls = useMemo(
+    () => (showsAll ? allControls : controlsOf(lesson, task, isBreaking)),
+    [lesson, task, showsAll, isBreaking],
+  );
   const [finished, setFinished] = useState(finishedLessons.read);
   const finish = useCallback(({ id }: Lesson) => {
     finishedLessons.add(id);
@@ -111,10 +119,13 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
     },
     [lessonId],
   );
-  const beginTask = (chosen: Task): void => {
+  /** A student who goes from one task to another keeps the way back to the course. */
+  const beginTask = (chosen: Task, after = task === null ? undefined : offeredBy): void => {
+    const origin = after === undefined ? '' : `&after=${after.id}`;
+    setOfferedBy(after);
     setSelection(null);
     setLesson(null);
-    if (chosen !== task) history.pushState(null, '', `#task=${chosen.id}`);
+    if (chosen !== task) history.pushState(null, '', `#task=${chosen.id}${origin}`);
     setTask(chosen);
   };
   useEffect(() => {
@@ -156,6 +167,11 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
   const { previous, next } = lesson === null ? {} : neighboursOf(lesson);
   const afterLast = lesson === course.at(-1) ? checker : null;
   const following = next === undefined ? afterLast : { title: next.title, open: () => begin(next) };
+  const continueAfter = (done: Lesson): void => {
+    const { next: upcoming } = neighboursOf(done);
+    if (upcoming === undefined) begin(done, done.steps.length);
+    else begin(upcoming);
+  };
   const backOut = (): void => {
     if (isControlled) notify({ over: 'back' });
     else if (previous !== undefined) begin(previous, previous.steps.length);
@@ -227,6 +243,17 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
             onStep={keepStep}
             onNotation={setLessonNotation}
             onFinish={finish}
+            offer={
+              !isEmbedded &&
+              lesson.practice !== undefined && (
+                <PracticeOffer
+                  practice={lesson.practice}
+                  player={player}
+                  onTask={(chosen) => beginTask(chosen, lesson)}
+                  onBreaking={setIsBreaking}
+                />
+              )
+            }
             next={isEmbedded ? null : following}
             onPrevious={isControlled || (!isEmbedded && previous !== undefined) ? backOut : null}
             onEnd={
@@ -252,6 +279,7 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
             task={task}
             player={player}
             onTask={beginTask}
+            onCourse={offeredBy === undefined ? null : () => continueAfter(offeredBy)}
             onEnd={() => {
               setTask(null);
               history.replaceState(null, '', location.pathname + location.search);

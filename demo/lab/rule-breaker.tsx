@@ -1,5 +1,5 @@
 /** Lets a visitor break a rule, and shows a short run in which that does harm. */
-import { type ReactElement, useRef, useState } from 'react';
+import { type ReactElement, useEffect, useRef, useState } from 'react';
 import { Button, Menu, MenuItem, MenuTrigger, Popover } from 'react-aria-components';
 import { brokenRules } from './broken-rules.ts';
 import type { Player } from './player.ts';
@@ -9,21 +9,13 @@ import type { SearchState } from './protocol.ts';
 const address = '#break';
 
 export function RuleBreaker({ player }: { readonly player: Player }): ReactElement {
-  const [state, setState] = useState<(SearchState & { readonly mutant: string }) | null>(null);
-  const isWanted = useRef<boolean>(true);
-  const search = async (mutant: string): Promise<void> => {
-    isWanted.current = true;
-    await player.search(mutant, (progress) => {
-      if (isWanted.current) setState({ ...progress, mutant });
-      return isWanted.current;
-    });
-  };
+  const { search, progress } = useRuleSearch(player);
   return (
     <>
       <MenuTrigger defaultOpen={location.hash === address}>
         <Button>Break a rule</Button>
         <Popover className="popover">
-          <Menu className="menu" onAction={(key) => void search(String(key))}>
+          <Menu className="menu" onAction={(key) => search(String(key))}>
             {brokenRules.map(({ mutant, description }) => (
               <MenuItem key={mutant} id={mutant} className="menu-item">
                 {description}
@@ -32,6 +24,37 @@ export function RuleBreaker({ player }: { readonly player: Player }): ReactEleme
           </Menu>
         </Popover>
       </MenuTrigger>
+      {progress}
+    </>
+  );
+}
+
+interface RuleSearch {
+  /** Searches for a run in which a broken rule does harm, and plays it. */
+  readonly search: (mutant: string) => void;
+  /** The state of the search, with a button that stops it. */
+  readonly progress: ReactElement;
+}
+
+export function useRuleSearch(player: Player): RuleSearch {
+  const [state, setState] = useState<(SearchState & { readonly mutant: string }) | null>(null);
+  const isWanted = useRef<boolean>(true);
+  const search = (mutant: string): void => {
+    isWanted.current = true;
+    void player.search(mutant, (progress) => {
+      if (isWanted.current) setState({ ...progress, mutant });
+      return isWanted.current;
+    });
+  };
+  // A run that is found later would replace the lesson or task that the visitor has opened since.
+  useEffect(
+    () => () => {
+      isWanted.current = false;
+    },
+    [],
+  );
+  const progress = (
+    <>
       {state !== null && !state.isOver && (
         <span className="search" role="status">
           {state.found === null
@@ -54,4 +77,5 @@ export function RuleBreaker({ player }: { readonly player: Player }): ReactEleme
       )}
     </>
   );
+  return { search, progress };
 }

@@ -18,6 +18,7 @@ export const election: Lesson = {
   setup: five,
   source: 'Raft paper, section 5.2',
   assumes: ['roles'],
+  practice: { kind: 'broken-rule', mutant: 'two-votes' },
   steps: [
     {
       say:
@@ -84,6 +85,7 @@ export const splitVote: Lesson = {
   setup: { ...five, seed: 20, members: 4 },
   source: 'Raft paper, section 5.2',
   assumes: ['roles', 'terms', 'timers', 'votes', 'heartbeats'],
+  practice: { kind: 'task', id: 'split-vote' },
   steps: [
     {
       say:
@@ -127,6 +129,7 @@ export const replication: Lesson = {
   setup: five,
   source: 'Raft paper, section 5.3',
   assumes: ['roles', 'terms', 'votes', 'heartbeats', 'logs', 'states', 'clients'],
+  practice: { kind: 'task', id: 'two-gone' },
   steps: [
     elected,
     {
@@ -203,6 +206,7 @@ export const partition: Lesson = {
   setup: { ...five, seed: 26 },
   source: 'Raft paper, section 5.3',
   assumes: [...basicNotation, 'states', 'clients', 'timers'],
+  practice: { kind: 'task', id: 'two-leaders' },
   steps: [
     elected,
     {
@@ -261,6 +265,7 @@ export const restriction: Lesson = {
   setup: three,
   source: 'Raft paper, section 5.4.1',
   assumes: [...basicNotation, 'clients', 'timers'],
+  practice: { kind: 'task', id: 'behind' },
   steps: [
     { ...elected, say: 'Three members elect a leader.' },
     {
@@ -296,6 +301,7 @@ export const disks: Lesson = {
   source: 'Raft paper, figure 2',
   controls: ['pause', 'rules'],
   assumes: [...basicNotation, 'states', 'clients'],
+  practice: { kind: 'broken-rule', mutant: 'vote-not-stored' },
   steps: [
     written,
     {
@@ -342,6 +348,7 @@ export const snapshots: Lesson = {
   setup: { ...three, snapshotEntries: 4 },
   source: 'Raft paper, section 7',
   assumes: [...basicNotation, 'states', 'clients'],
+  practice: { kind: 'task', id: 'snapshot' },
   steps: [
     { ...elected, say: 'Three members elect a leader.' },
     {
@@ -379,6 +386,7 @@ export const jointConsensus: Lesson = {
   setup: three,
   source: 'Raft paper, section 6',
   assumes: [...basicNotation, 'clients'],
+  practice: { kind: 'broken-rule', mutant: 'switches-directly' },
   steps: [
     written,
     {
@@ -419,6 +427,7 @@ export const reads: Lesson = {
   setup: { ...five, seed: 26 },
   source: 'Raft paper, section 8',
   assumes: [...basicNotation, 'states', 'clients'],
+  practice: { kind: 'broken-rule', mutant: 'read-by-earlier-answers' },
   steps: [
     elected,
     {

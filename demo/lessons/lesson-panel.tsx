@@ -32,6 +32,8 @@ interface LessonPanelProps {
   readonly next: { readonly title: string; readonly open: () => void } | null;
   /** Goes back from the start of this lesson to the previous one; null if there is none. */
   readonly onPrevious: (() => void) | null;
+  /** Shown after the last step, beside the button that leads on. */
+  readonly offer: ReactNode;
   /** Shown after the buttons. */
   readonly children: ReactNode;
 }
@@ -123,6 +125,7 @@ export function LessonPanel(props: LessonPanelProps): ReactElement | null {
             Next: {next.title}
           </Button>
         )}
+        {isOver && props.offer}
         {onEnd !== null && (hasAllControls || (isOver && next === null)) && (
           <Button onPress={onEnd}>End the lesson</Button>
         )}

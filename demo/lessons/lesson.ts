@@ -54,6 +54,11 @@ export interface Step {
 /** A lesson begins when its members have started, in milliseconds of the run. */
 export const startedMs = 100;
 
+/** What a student can try after a lesson: one of `tasks`, or one of `brokenRules`. */
+export type Practice =
+  | { readonly kind: 'task'; readonly id: string }
+  | { readonly kind: 'broken-rule'; readonly mutant: string };
+
 export interface Lesson {
   /** For the address of the lesson. */
   readonly id: string;
@@ -65,6 +70,8 @@ export interface Lesson {
   readonly assumes?: readonly NotationPart[];
   /** The controls that its texts ask for, besides the lesson's own buttons. */
   readonly controls?: readonly Control[];
+  /** Offered after the last step. */
+  readonly practice?: Practice;
   readonly steps: readonly Step[];
   /** Where to read more. */
   readonly source: string;

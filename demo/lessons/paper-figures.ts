@@ -130,6 +130,7 @@ export const figure7: Lesson = {
   source: 'Raft paper, section 5.3',
   assumes: [...basicNotation, 'clients', 'conflicts', 'progress'],
   controls: ['pause'],
+  practice: { kind: 'broken-rule', mutant: 'append-without-match' },
   steps: [
     {
       say:
@@ -217,6 +218,7 @@ export const figure8: Lesson = {
   setup: setup8,
   source: 'Raft paper, section 5.4.2',
   assumes: [...basicNotation, 'clients', 'conflicts'],
+  practice: { kind: 'task', id: 'build-figure-8' },
   steps: [
     {
       say:

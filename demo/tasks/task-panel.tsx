@@ -18,6 +18,8 @@ interface TaskPanelProps {
   readonly onEnd: () => void;
   /** Another task is wanted. */
   readonly onTask: (task: Task) => void;
+  /** Returns to the course; null unless a lesson has offered the task. */
+  readonly onCourse: (() => void) | null;
   /** Shown after the buttons. */
   readonly children: ReactNode;
 }
@@ -52,7 +54,7 @@ async function begin(task: Task, player: Player): Promise<void> {
   else player.play();
 }
 
-export function TaskPanel({ task, player, onEnd, onTask, children }: TaskPanelProps): ReactElement {
+export function TaskPanel({ task, player, onEnd, onTask, onCourse, children }: TaskPanelProps): ReactElement {
   const hasAllControls = useContext(ControlsContext).has('rest');
   const [hints, setHints] = useState(0);
   const [isDone, setIsDone] = useState(false);
@@ -146,7 +148,12 @@ export function TaskPanel({ task, player, onEnd, onTask, children }: TaskPanelPr
             {hints === 0 ? 'Give me a hint' : 'Another hint'}
           </Button>
         )}
-        {isDone && next !== undefined && (
+        {onCourse !== null && (
+          <Button className={isDone ? 'primary' : ''} onPress={onCourse}>
+            Back to the course
+          </Button>
+        )}
+        {isDone && next !== undefined && onCourse === null && (
           <Button
             className="primary elsewhere"
             onPress={() => {
@@ -157,7 +164,7 @@ export function TaskPanel({ task, player, onEnd, onTask, children }: TaskPanelPr
           </Button>
         )}
         <Button onPress={again}>Start over</Button>
-        {(hasAllControls || isDone) && (
+        {(hasAllControls || (isDone && onCourse === null)) && (
           <Button className="elsewhere" onPress={onEnd}>
             End the task
           </Button>
