@@ -11,6 +11,15 @@ const address = '#check';
 const sampleName = 'buggy-raft.jsonl';
 const sampleUrl = new URL('../../examples/loggers/buggy-raft.jsonl', import.meta.url).href;
 
+/** The site has its own copies, since a student has no package. Vite needs each path as a literal. */
+const loggers = [
+  ['Go', 'raftlog.go', new URL('../../examples/loggers/raftlog.go?no-inline', import.meta.url)],
+  ['Java', 'RaftLog.java', new URL('../../examples/loggers/RaftLog.java?no-inline', import.meta.url)],
+  ['JavaScript', 'raft-log.cjs', new URL('../../examples/loggers/raft-log.cjs?no-inline', import.meta.url)],
+  ['Python', 'raft_log.py', new URL('../../examples/loggers/raft_log.py?no-inline', import.meta.url)],
+  ['Rust', 'raft_log.rs', new URL('../../examples/loggers/raft_log.rs?no-inline', import.meta.url)],
+] as const;
+
 const exampleEvent =
   '{"process": "a", "event": "leads", "clock": {"a": 2, "b": 1}, "term": 1, ' +
   '"role": "leader", "votedFor": "a", "commit": 0, "log": [1], "voters": ["a", "b", "c"]}';
@@ -125,17 +134,30 @@ function Formats(): ReactElement {
     <>
       <h3>What to log</h3>
       <p>
-        Write one line of JSON per event, in one file or one per server. <code>clock</code> is a vector clock, and{' '}
+        Add a logger to your program, as{' '}
+        <a href="../docs/examples/loggers.html" target="_blank">
+          the loggers’ instructions
+        </a>{' '}
+        describe. Each is one file:
+      </p>
+      <ul className="trace-loggers" aria-label="Loggers">
+        {loggers.map(([language, name, { href }]) => (
+          <li key={name}>
+            <a href={href} download={name}>
+              {language}
+            </a>
+          </li>
+        ))}
+      </ul>
+      <p>
+        Or write one line of JSON per event, in one file or one per server. <code>clock</code> is a vector clock, and{' '}
         <code>log</code> lists the term of each entry, or objects with a <code>term</code> and a <code>command</code> to
         have commands compared. With <code>voters</code>, a missed majority is a violation.
       </p>
       <pre>
         <code>{exampleEvent}</code>
       </pre>
-      <p>
-        GoVector’s ShiViz and DisViz logs, and the traces of etcd-io/raft, open too. The package has loggers for Go,
-        Java, JavaScript, Python and Rust in <code>examples/loggers</code>.
-      </p>
+      <p>GoVector’s ShiViz and DisViz logs, and the traces of etcd-io/raft, open too.</p>
       <h3>For graders</h3>
       <p>
         With the package installed, <code>npx flotilla check FILE...</code> runs the same checks in a terminal. It sets
