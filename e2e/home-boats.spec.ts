@@ -170,7 +170,7 @@ test('explains boats that are refused, or pending when their sea closes or the p
   await closeSeas(page, [one, other]);
   await launch(leader, 7);
   await expect(latest).toContainText('Boat 7 is dashed');
-  await expect(page.getByRole('list', { name: `Log of ${leader}` })).toContainText('Boat 7, not committed');
+  await expect(page.getByRole('list', { name: `Log of ${leader}` })).toContainText('Boat 7, not known to be committed');
   await press(page, `Close ${leader}`);
   await expect(latest).toContainText(`Boat 7 was not acknowledged before ${leader} stopped`);
   await press(page, `Reopen ${leader}`);

@@ -111,7 +111,7 @@ test('a minority cannot write, and the page is accessible in both colour schemes
   await expect(page.locator('#story')).toContainText('Without a majority, nothing commits');
   await frameOf(page, 'A').getByRole('button', { name: 'Place 1, free' }).press('ArrowDown');
   await page.keyboard.press('Enter');
-  await expect(frameOf(page, 'A').getByRole('button', { name: 'Place 7, not committed' })).toBeFocused();
+  await expect(frameOf(page, 'A').getByRole('button', { name: 'Place 7, not known to be committed' })).toBeFocused();
   await page.getByRole('button', { name: 'Show messages' }).click();
   expect(await accessibilityViolations(page)).toEqual([]);
   await expectScore(page, 0);
@@ -275,7 +275,7 @@ test('redirects old links and embedded frames to the visualizer @long', async ({
   await expect(page).toHaveURL(`${demo}lab/${run}`);
   await expect(page.getByRole('button', { name: 'Pause', exact: true })).toBeVisible();
   const frame = await openTab(`${demo}?embed=1#lesson=election`);
-  await expect(frame.getByRole('region', { name: 'Lesson' })).toContainText('1 of 4');
+  await expect(frame.getByRole('region', { name: 'Lesson' })).toContainText('1 of 6');
   await expect(frame.getByRole('toolbar')).toHaveCount(0);
   await expect(frame.getByRole('navigation')).toBeHidden();
 });

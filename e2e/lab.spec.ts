@@ -336,7 +336,7 @@ test('a first visitor is told to click a member, and sees a write reach the stat
   const hint = page.getByText('Click a member');
   await expect(hint).toBeInViewport();
   await expect(page.getByRole('heading', { name: 'Logs' })).toBeVisible();
-  await expect(page.getByRole('list', { name: 'Legend of the logs' })).toContainText('not committed');
+  await expect(page.getByRole('list', { name: 'Legend of the logs' })).toContainText('not known to be committed');
   await expect(page.getByRole('cell', { name: 'empty' })).toHaveCount(5);
   await leader(page).click();
   await press(page, 'Write');
@@ -367,11 +367,11 @@ test('the Back buttons of the browser and of a lesson both return to the previou
   const page = await lab('#lesson=basics&step=99');
   const lesson = page.getByRole('region', { name: 'Lesson' });
   await press(page, 'Next: Leader election');
-  await expect(lesson).toContainText('Leader election 1 of 4');
+  await expect(lesson).toContainText('Leader election 1 of 6');
   await page.goBack();
   await expect(lesson).toContainText('Why replicate? 5 of 5');
   await page.goForward();
-  await expect(lesson).toContainText('Leader election 1 of 4');
+  await expect(lesson).toContainText('Leader election 1 of 6');
   await press(page, 'Back');
   await expect(lesson).toContainText('Why replicate? 5 of 5');
 });

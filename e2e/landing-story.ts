@@ -28,7 +28,7 @@ async function realView(page: Page, name: string): Promise<View | undefined> {
     const log = group.log(60).flatMap(({ index, term, committed, command }, i, all) => {
       if (command === null || all.findIndex((entry) => entry.command?.boat === command.boat) < i) return [];
       const outcome = group.state[command.place] === command.boat ? 'committed' : 'refused';
-      return `Boat ${command.place}, ${committed ? outcome : 'not committed'}: entry ${index} of term ${term}`;
+      return `Boat ${command.place}, ${committed ? outcome : 'not known to be committed'}: entry ${index} of term ${term}`;
     });
     return { role, term, log: log.slice(-7), places: Object.keys(group.state) };
   });

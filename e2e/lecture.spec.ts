@@ -165,7 +165,7 @@ test.describe('on a projector with 1280×720 pixels', () => {
     await expect(onStage(page)).toContainText('Why replicate? 5 of 5');
     for (const goBack of [() => page.goBack(), () => onStage(page).getByRole('button', { name: 'Back' }).click()]) {
       await page.keyboard.press('PageDown');
-      await expect(onStage(page)).toContainText('Leader election 1 of 4');
+      await expect(onStage(page)).toContainText('Leader election 1 of 6');
       await goBack();
       await expect(onStage(page)).toContainText('Why replicate? 5 of 5');
     }
@@ -191,7 +191,7 @@ test('the measurement of text finds small HTML, SVG and canvas text @long', asyn
   await page.setViewportSize({ width: 1024, height: 600 });
   await page.goto(`${demo}lab/#figure=7`);
   await page.getByLabel('All details').check();
-  for (const text of ['not committed', 'Follower', '0 s'])
+  for (const text of ['not known to be committed', 'Follower', '0 s'])
     await expect
       .poll(() => illegibleTexts(page.mainFrame(), 'body'))
       .toContainEqual(expect.stringMatching(`^"${text}" is`));

@@ -3,7 +3,7 @@ import type { MemberPicture } from 'flotilla/devtools';
 import { memo, type ReactElement } from 'react';
 import { type Boats, boatSvg, parseMove } from '../live-example/boat.ts';
 
-const labels = { committed: 'committed', pending: 'not committed', refused: 'refused' } as const;
+const labels = { committed: 'committed', pending: 'not known to be committed', refused: 'refused' } as const;
 const shownEntries = 7;
 
 export interface BoatEntry {

@@ -220,6 +220,7 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
           </h2>
           <AllLogs
             player={player}
+            labels={isBreaking ? undefined : lesson?.logLabels}
             hasSpareColumn={lesson !== null && notation.has('progress')}
             selection={selection}
             onSelect={setSelection}
@@ -336,6 +337,7 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
 interface LogsProps {
   readonly player: Player;
   readonly hasSpareColumn: boolean;
+  readonly labels: Lesson['logLabels'];
   readonly selection: Selection;
   readonly onSelect: (selection: Selection) => void;
 }

@@ -2,6 +2,8 @@
 import type { NodeId } from 'flotilla/devtools';
 import { type ReactElement, useCallback, useContext } from 'react';
 import { Button } from 'react-aria-components';
+import { LessonLink } from '../lessons/lesson-link.tsx';
+import { ruleOfInvariant } from '../lessons/taught-rules.ts';
 import { requestsAt } from '../view/client-requests.ts';
 import { withLetters } from '../view/names.ts';
 import { NotationContext } from '../view/notation.ts';
@@ -34,6 +36,7 @@ export function Stage({ player, selection, onSelect, problem }: StageProps): Rea
   );
   const { picture, time, run, violation, harm, refusal } = frame;
   const broken = brokenRules.find(({ mutant }) => mutant === run.setup.broken);
+  const lessonLink = <LessonLink place={broken?.taughtIn ?? ruleOfInvariant(violation?.invariant)} />;
   return (
     <div className="stage">
       <Ring
@@ -67,13 +70,13 @@ export function Stage({ player, selection, onSelect, problem }: StageProps): Rea
       )}
       {harm !== null && harm.at <= time + 1 ? (
         <p role="alert" className="violation">
-          <strong>Safety violated.</strong> {withLetters(harm.message)} {broken?.because}
+          <strong>Safety violated.</strong> {withLetters(harm.message)} {broken?.because} {lessonLink}
         </p>
       ) : (
         violation !== null &&
         violation.at <= time + 1 && (
           <p role="alert" className="violation">
-            <strong>Rule violated.</strong> {withLetters(violation.message)}. {broken?.because}
+            <strong>Rule violated.</strong> {withLetters(violation.message)}. {broken?.because} {lessonLink}
           </p>
         )
       )}

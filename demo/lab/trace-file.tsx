@@ -4,6 +4,8 @@
  */
 import { type ReactElement, type RefObject, useEffect } from 'react';
 import { Button } from 'react-aria-components';
+import { LessonLink } from '../lessons/lesson-link.tsx';
+import { ruleStatedAs } from '../lessons/taught-rules.ts';
 import { CopyLink } from './copy-link.tsx';
 import type { Player } from './player.ts';
 import { linkTo } from './trace-link.ts';
@@ -66,7 +68,8 @@ export function BrokenRule({ player }: { readonly player: Player }): ReactElemen
   return (
     <div role="alert" className="violation">
       <strong>Violation at {(at / 1000).toFixed(1)} s:</strong> {message}.{' '}
-      <span className="trace-rule">Rule: {rule}.</span> <Notes notes={remarks} />
+      <span className="trace-rule">Rule: {rule}.</span> <LessonLink place={ruleStatedAs(rule)} />{' '}
+      <Notes notes={remarks} />
       <div className="trace-actions">
         <Button
           onPress={() => {

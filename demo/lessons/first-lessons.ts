@@ -3,6 +3,8 @@ import { basicNotation, type Lesson } from './lesson.ts';
 
 const five = { seed: 10, members: 5, asInThePaper: true } as const;
 const three = { seed: 19, members: 3, asInThePaper: true } as const;
+/** The election timeouts are so long that only the script starts an election. */
+const scripted = { ...three, electionTicks: 200 } as const;
 const elected = { say: 'Five members elect a leader.', until: 'becomes leader in term 1', speed: 2 } as const;
 const written = {
   say: 'Three members elect a leader, and a client sends x = 1.',
@@ -31,8 +33,8 @@ export const election: Lesson = {
         right: 2,
         because:
           'Each election starts a numbered period, called a term (§5.1). S1 starts term 1 as a candidate and votes ' +
-          'for itself. The others grant their votes (✓). With three of five votes, it becomes leader. The badge and' +
-          ' colour of a member show its term.',
+          'for itself. It needs votes from a majority (✓). With three of five votes, it becomes leader. The badge ' +
+          'and colour of a member show its term.',
         introduces: ['terms'],
       },
       until: 'becomes leader in term 1',
@@ -70,10 +72,54 @@ export const election: Lesson = {
         question: 'Which role will the old leader have?',
         answers: ['A follower', 'A candidate', 'The leader of term 1'],
         right: 0,
-        because: 'Every member starts as a follower (§5.2). It learns of term 2 from the new leader’s first message.',
+        because:
+          'Every member starts as a follower (§5.2). It learns of term 2 from the new leader’s first message. A ' +
+          'member keeps its term on disk, so its term only ever grows, even across a restart.',
       },
       actions: [{ kind: 'start', member: 'gone' }],
       until: 3000,
+    },
+    {
+      say: 'Start again with three servers. Two election timers expire at once, and both candidates ask S2 for its vote.',
+      setup: scripted,
+      ask: {
+        question: 'Which candidate gets the vote of S2?',
+        answers: ['Each of them', 'Neither of them', 'Only the first to reach it'],
+        right: 2,
+        because:
+          'A member votes at most once in a term (§5.2). Majorities always overlap, so only one candidate can get ' +
+          'one, and a term has at most one leader. This rule is called Election Safety.',
+      },
+      actions: [
+        { kind: 'time-out', member: 'S1', after: 500 },
+        { kind: 'time-out', member: 'S3' },
+      ],
+      until: 1500,
+      speed: 0.5,
+    },
+    {
+      say:
+        'Start again. S1 becomes leader in term 1 with the vote of S2, while S3 hears nothing. S2 crashes and ' +
+        'restarts. Then S3 asks S2 for its vote in the same term.',
+      setup: scripted,
+      ask: {
+        question: 'What does S2 do?',
+        answers: ['It grants its vote again', 'It denies its vote'],
+        right: 1,
+        because:
+          'A member saves its term and its vote on disk before it responds (figure 2). If S2 forgot its vote in ' +
+          'the crash, it would vote again, and the term would have a second leader.',
+      },
+      actions: [
+        { kind: 'part', side: ['S3'], after: 500 },
+        { kind: 'time-out', member: 'S1' },
+        { kind: 'crash', member: 'S2', after: 1500 },
+        { kind: 'heal-all' },
+        { kind: 'part', side: ['S1'] },
+        { kind: 'start', member: 'S2', after: 1000 },
+        { kind: 'time-out', member: 'S3', after: 1000 },
+      ],
+      until: 5500,
     },
   ],
 };
@@ -152,8 +198,8 @@ export const replication: Lesson = {
         ],
         right: 0,
         because:
-          'Three of five are a majority. Every later leader needs votes from a majority, so at least one member ' +
-          'that votes for it has the entry (§5.4.1).',
+          'A leader commits an entry only when a majority has stored it. Three of five are a majority. Every later ' +
+          'leader needs votes from a majority, so at least one member that votes for it has the entry (§5.4.1).',
       },
       actions: [
         { kind: 'crash', member: 'follower' },
@@ -169,7 +215,10 @@ export const replication: Lesson = {
         question: 'What does the leader do?',
         answers: ['It responds with success', 'It keeps the entry and waits', 'It deletes the entry'],
         right: 1,
-        because: 'Two of five are not a majority, so the entry cannot be committed.',
+        because:
+          'Two of five are not a majority, so the entry cannot be committed. A leader never deletes or overwrites ' +
+          'its own entries (§5.3). Earlier commits are final: its commit index, the last committed entry, never ' +
+          'moves back.',
       },
       actions: [
         { kind: 'crash', member: 'follower' },
@@ -249,8 +298,8 @@ export const partition: Lesson = {
         right: 0,
         because:
           'The old leader sees term 2 and steps down. Followers delete entries that conflict with the leader’s ' +
-          'log (§5.3). The write was never acknowledged, so no guarantee is violated. Logs that agree on the ' +
-          'term at some index also agree on everything up to it. This rule is called Log Matching.',
+          'log (§5.3). The write was never acknowledged. Logs that agree on the term of an entry also agree on its ' +
+          'command, and on everything before it. This rule is called Log Matching.',
       },
       actions: [{ kind: 'heal-all' }],
       until: 4000,
@@ -299,7 +348,6 @@ export const disks: Lesson = {
   about: 'What must a member persist before it responds?',
   setup: three,
   source: 'Raft paper, figure 2',
-  controls: ['pause', 'rules'],
   assumes: [...basicNotation, 'states', 'clients'],
   practice: { kind: 'broken-rule', mutant: 'vote-not-stored' },
   steps: [
@@ -317,9 +365,7 @@ export const disks: Lesson = {
           'Its log, its term and its vote',
         ],
         right: 2,
-        because:
-          'A member that loses its vote could vote twice in one term (figure 2). To see it, choose “Break a rule”, ' +
-          'then “A member forgets its vote in a crash”.',
+        because: 'A member that loses its vote could vote twice in one term (figure 2).',
       },
       actions: [
         { kind: 'crash', member: 'follower', after: 600 },

@@ -15,6 +15,7 @@ import type { Notation } from '../view/notation.ts';
 import { ControlsContext } from '../view/offered-controls.ts';
 import { type Lesson, notationAt, type Prediction } from './lesson.ts';
 import { LessonPlayer } from './lesson-player.ts';
+import { SourceLink } from './source-link.tsx';
 
 interface LessonPanelProps {
   readonly lesson: Lesson;
@@ -80,7 +81,7 @@ export function LessonPanel(props: LessonPanelProps): ReactElement | null {
       <h2>
         {lesson.title}{' '}
         <small>
-          {place.step + 1} of {lesson.steps.length} · {lesson.source}
+          {place.step + 1} of {lesson.steps.length} · <SourceLink source={lesson.source} />
         </small>
       </h2>
       <p aria-live="polite">{whole(step.say)}</p>

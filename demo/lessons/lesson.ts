@@ -70,10 +70,12 @@ export interface Lesson {
   readonly assumes?: readonly NotationPart[];
   /** The controls that its texts ask for, besides the lesson's own buttons. */
   readonly controls?: readonly Control[];
+  /** The names by which its texts refer to logs, by member. They are drawn beside the members' names. */
+  readonly logLabels?: Readonly<Record<string, string>>;
   /** Offered after the last step. */
   readonly practice?: Practice;
   readonly steps: readonly Step[];
-  /** Where to read more. */
+  /** Where to read more. `sourceAddress` turns it into a link. */
   readonly source: string;
 }
 

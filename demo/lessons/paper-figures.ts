@@ -131,6 +131,7 @@ export const figure7: Lesson = {
   assumes: [...basicNotation, 'clients', 'conflicts', 'progress'],
   controls: ['pause'],
   practice: { kind: 'broken-rule', mutant: 'append-without-match' },
+  logLabels: { S2: '(a)', S3: '(b)', S4: '(c)', S5: '(d)', S6: '(e)', S7: '(f)' },
   steps: [
     {
       say:
@@ -266,7 +267,8 @@ export const figure8: Lesson = {
         right: 1,
         because:
           'The last entry of S5 is from term 3, so the other members can vote for it. S5 then overwrites entry ' +
-          '2 in their logs. That entry was not committed, so no acknowledged write is lost.',
+          '2 in their logs. That entry was not committed, so no member had applied it. Members all apply the ' +
+          'same command at each index: State Machine Safety (§5.4.3).',
       },
       actions: [...d, { ...starts('S1'), after: 'S5 becomes leader in term 5' }],
       until: 5000,

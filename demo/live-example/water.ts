@@ -1,7 +1,7 @@
 /** The places of one sea as buttons. They are one tab stop, within which the arrow keys move. */
 import { type Boats, boatSvg, placeCount } from './boat.ts';
 
-const labels = { free: 'free', pending: 'not committed', committed: 'boat' } as const;
+const labels = { free: 'free', pending: 'not known to be committed', committed: 'boat' } as const;
 
 export class Water {
   readonly #element: HTMLElement;

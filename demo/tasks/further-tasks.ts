@@ -109,7 +109,7 @@ export const buildFigure8: Task = {
       const [rival] = rivals;
       const isOnMajority = isMajority(holders.length, members.length);
       return [
-        { text: `(a) ${nameOfEntry(entry)} is stored on ${namesOf(holders)} and not committed`, isDone: true },
+        { text: `(a) ${nameOfEntry(entry)} is stored on ${namesOf(holders)}, not known to be committed`, isDone: true },
         {
           text:
             rival === undefined

@@ -7,6 +7,7 @@ import { notify } from '../lab/parent-page.ts';
 import type { Frame, Player } from '../lab/player.ts';
 import { controlBy } from '../lab/step-control.ts';
 import { useFrame } from '../lab/use-frame.ts';
+import { SourceLink } from '../lessons/source-link.tsx';
 import { ControlsContext } from '../view/offered-controls.ts';
 import { tasks } from './all.ts';
 import { Attempt, firstAct, type Task } from './task.ts';
@@ -135,7 +136,9 @@ export function TaskPanel({ task, player, onEnd, onTask, onCourse, children }: T
           <p className="because" role="status">
             <strong>Done.</strong> {task.because}
           </p>
-          <p className="quiet">{task.source}</p>
+          <p className="quiet">
+            <SourceLink source={task.source} />
+          </p>
         </>
       )}
       <div className="button-row">

@@ -6,7 +6,7 @@ type Mark = readonly [sample: string, sign: string, meaning: string, part: Notat
 
 function marksOf(notation: Notation): readonly Mark[] {
   const marks: readonly Mark[] = [
-    ['entry open', '', 'not committed', 'commitment'],
+    ['entry open', '', 'not known to be committed', 'commitment'],
     [notation.has('entry-stages') ? 'entry committed' : 'entry', '', 'committed', 'commitment'],
     ['entry applied', '', 'applied', 'entry-stages'],
     ['last-committed', '', 'commit index', 'commit-index'],

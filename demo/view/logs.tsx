@@ -24,6 +24,8 @@ interface LogsProps {
   readonly picture: Picture;
   /** Adds an empty column after the longest log, where the nextIndex of an up-to-date follower points. */
   readonly hasSpareColumn?: boolean;
+  /** Further names of the logs, by member. */
+  readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly selection: Selection;
   readonly onSelect: (selection: Selection) => void;
 }
@@ -39,6 +41,7 @@ function referenceLog(picture: Picture): LogPicture | null {
 export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
   picture,
   hasSpareColumn = false,
+  labels,
   selection,
   onSelect,
 }: LogsProps): ReactElement {
@@ -111,6 +114,7 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
                 }
               >
                 {shortNameOf(member.id)}
+                {labels?.[member.id] !== undefined && <span className="log-label">{` ${labels[member.id]}`}</span>}
               </th>
               <Entries
                 first={first}
@@ -191,7 +195,7 @@ const Entries = memo(function Entries(props: EntriesProps): ReactElement {
     ];
     const words = [
       `entry ${index}${notation.has('terms') ? ` of term ${entry.term}` : ''}: ${entryText(entry)}`,
-      isOpen ? 'not committed' : notation.has('commitment') ? stage : '',
+      isOpen ? 'not known to be committed' : notation.has('commitment') ? stage : '',
       isVolatile ? 'not on disk yet' : '',
       isConflict ? 'conflicts with the leader’s log' : '',
     ];

@@ -17,7 +17,7 @@ const parts = [
   'quorum',
   'logs',
   'states',
-  /** The dashed border of an entry that is not committed. */
+  /** The dashed border of an entry that its member does not know to be committed. */
   'commitment',
   'commit-index',
   /** Whether an entry is on disk yet, and whether it is applied. */

@@ -3,7 +3,6 @@
  * things are is checked on `drawn`, the picture beside it. A phrase that narrates an event is checked on the step.
  */
 import type { NodeId } from 'flotilla/devtools';
-import { brokenRules } from '../../demo/lab/broken-rules.ts';
 import { entryText } from '../../demo/view/names.ts';
 import { leaderOf } from '../../demo/view/timeline.ts';
 import { figureChecks } from './figure-phrases.ts';
@@ -61,7 +60,6 @@ const checks: Readonly<Record<string, Check>> = {
   'circle is a server': ({ notation, drawn }) => !notation.has('roles') && drawn.members.size === 1,
   'laptop is a client': ({ notation }) => notation.has('clients'),
   'state is shown beside the log': ({ notation }) => notation.has('states'),
-  '“(A member[^”]+)”': (_, rule) => brokenRules.some(({ description: name }) => name === rule),
 
   // Clients, logs and state machines.
   'leader knows that first': ({ shown }) =>
@@ -88,6 +86,28 @@ const checks: Readonly<Record<string, Check>> = {
     const committed = membersOf(shown).flatMap(({ log, commit }) => log.entries.slice(0, commit));
     return committed.every(({ index, term }) => leader === undefined || leader.log.entries[index - 1]?.term === term);
   },
+  'term only ever grows': ({ was, shown }) =>
+    membersOf(was).every(({ id, term }) => (shown.members.get(id)?.term ?? 0) >= term),
+  'votes at most once in a term': (played) => {
+    const granted = sent(played, 'RequestVoteResponse').filter(({ reject }) => reject === false);
+    return new Set(granted.map(({ from, term }) => `${from} ${term}`)).size === granted.length;
+  },
+  'a term has at most one leader': ({ shown }) => leadersIn(shown).length === 1,
+  'never deletes or overwrites its own entries': ({ was, shown }) =>
+    leadersIn(was).every((before) =>
+      leadersIn(shown).every((now) => commandsOf(before).every((command, i) => commandsOf(now)[i] === command)),
+    ),
+  'commit index, the last committed entry, never moves back': ({ was, shown }) =>
+    leadersIn(was).every(({ commit }) => commit > 0 && leadersIn(shown).every((now) => now.commit >= commit)),
+  'no member had applied it': ({ was }) => membersOf(was).every(({ applied }) => applied < 2),
+  'apply the same command at each index': ({ shown }) =>
+    membersOf(shown).every((one) =>
+      membersOf(shown).every((other) =>
+        commandsOf(one)
+          .slice(0, Math.min(one.applied, other.applied))
+          .every((command, i) => commandsOf(other)[i] === command),
+      ),
+    ),
   'it is a pre-candidate': ({ shown }) => membersOf(shown).some(({ role }) => role === 'pre-candidate'),
 
   // Majorities.
@@ -148,6 +168,26 @@ const checks: Readonly<Record<string, Check>> = {
     description(played, 'becomes leader'),
   '^They (?:wait for the|work without a) leader$': (played) => !description(played, 'becomes leader'),
   '{n} (?:election )?timers expire': (played, n) => candidatesOf(played).length === count(n),
+  '^Start again\\.': ({ described }) => membersOf(described).every(({ term }) => term === 0),
+  'both candidates ask {who} for its vote': (played, who) =>
+    sent(played, 'RequestVote').filter(({ to }) => to === who).length === 2,
+  'gets the vote of {who}|What does {who} do': (played, ...names) =>
+    sent(played, 'RequestVoteResponse').some(({ from }) => names.includes(from)),
+  '^(Each of them|Neither of them|Only the first to reach it)$': (played, answer) => {
+    const grants = sent(played, 'RequestVoteResponse').flatMap(({ from, reject }) => (from === 'S2' ? [!reject] : []));
+    return grants.join() === [!answer.startsWith('Neither'), answer.startsWith('Each')].join();
+  },
+  'with the vote of {who}, while {who} hears nothing': (played, voter, other) =>
+    sent(played, 'RequestVoteResponse').some(({ from, reject }) => from === voter && reject === false) &&
+    sideOf(played)[0] === other,
+  '{who} asks {who} for its vote in the same term': (played, candidate, voter) =>
+    sent(played, 'RequestVote').some(
+      ({ from, to, term }) => from === candidate && to === voter && term === leaderOf(played.shown)?.term,
+    ),
+  '^It (grants|denies) its vote': (played, how) =>
+    sent(played, 'RequestVoteResponse').at(-1)?.reject === (how === 'denies'),
+  // `taught-rules.test.ts` plays the step with that bug.
+  'If {who} forgot its vote in the crash': (played, who) => objectOf(played, 'crash').id === who,
   '{n} candidates': (played, n) => candidatesOf(played).length === count(n),
   '^Neither$|^No: its log is behind$': (played) => !candidatesOf(played).includes(winnerOf(played)),
   '^The one that requests votes first$|^Both$|^Yes: it requests votes first$': (played) =>
