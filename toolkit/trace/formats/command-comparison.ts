@@ -4,9 +4,19 @@
  * differ in a value.
  */
 import type { LoggedCommand } from './command-store.ts';
-import { areSameBytes, bytesIn, compareTexts, encodingOf, type Likeness } from './command-texts.ts';
+import {
+  areSameBytes,
+  bytesIn,
+  compareTexts,
+  encodingOf,
+  isAlike,
+  type Likeness,
+  mayMatchByChance,
+  severityOf,
+} from './command-texts.ts';
+import { digitsOf, exactJsonOf, isLongNumber, normalized } from './exact-numbers.ts';
 import { textIn } from './utf8.ts';
-import { isObject, jsonOf } from './lines.ts';
+import { isObject } from './lines.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -26,7 +36,45 @@ export function compareCommands(one: LoggedCommand, other: LoggedCommand): Liken
   const right = decoded(other.command);
   const likeness = compareValues(left, right, 0);
   if (likeness === 'same' || (isNoOp(left) && isNoOp(right))) return 'same';
-  return isNoOp(left) || isNoOp(right) ? 'unclear' : likeness;
+  if (isAlike(ofHashes)) return ofHashes;
+  return !isAlike(likeness) && (isNoOp(left) || isNoOp(right)) ? 'unclear' : likeness;
+}
+
+/** A value in each of two commands, and the fields and list positions that lead to it. */
+interface Part {
+  readonly path: readonly (string | number)[];
+  readonly left: unknown;
+  readonly right: unknown;
+}
+
+/** Returns the innermost values that account for the difference between two commands. */
+export function differingPart(one: unknown, other: unknown, path: Part['path'] = []): Part {
+  const part = { path, left: one, right: other };
+  if (path.length >= maxDepth || mayMatchByChance(one, other)) return part;
+  const left = unpacked(decoded(one));
+  const right = unpacked(decoded(other));
+  if (!isObject(left) || !isObject(right)) return left === right ? part : { path, left, right };
+  const field = mostDifferentField(left, right, path.length + 1);
+  return field === undefined ? part : differingPart(field.left, field.right, [...path, ...field.path]);
+}
+
+function mostDifferentField(one: Fields, other: Fields, depth: number): Part | undefined {
+  const isList = Array.isArray(one);
+  if (isList !== Array.isArray(other)) return undefined;
+  const left = fieldsOf(one);
+  const right = fieldsOf(other);
+  let worst: Likeness = 'same';
+  let found: string | undefined;
+  for (const name of new Set([...left.keys(), ...right.keys()])) {
+    const isSurplus = isList && left.has(name) !== right.has(name) && (left.get(name) ?? right.get(name)) !== undefined;
+    const likeness = isSurplus ? 'different' : compareField(name, left, right, depth);
+    if (severityOf(likeness) <= severityOf(worst)) continue;
+    worst = likeness;
+    found = name;
+  }
+  if (found === undefined) return undefined;
+  const key = [...Object.keys(one), ...Object.keys(other)].find((each) => fieldName(each) === found) ?? found;
+  return { path: [isList ? Number(key) : key], left: left.get(found), right: right.get(found) };
 }
 
 /**
@@ -53,7 +101,9 @@ const areDifferent = (one: unknown, other: unknown): boolean => compareValues(on
 function compareHashes(one: string, other: string): Likeness {
   const left = one.toLowerCase().replace(/^(?:\w+:)?(?:0x)?0*/, '');
   const right = other.toLowerCase().replace(/^(?:\w+:)?(?:0x)?0*/, '');
-  if (left === right || haveSameBytes(one, other)) return 'same';
+  if (left === right) return 'same';
+  if (haveSameBytes(one, other)) return mayMatchByChance(one, other) ? 'guessed' : 'same';
+  if (/^-?\d+$/.test(one) && compareScalars(one, other) === 'rounded') return 'rounded';
   const shorter = Math.min(one.length, other.length);
   const isShortened = shorter >= 6 && (left.startsWith(right) || right.startsWith(left));
   // A hash that is printed as a number can lack a few leading digits.
@@ -81,7 +131,7 @@ function isNoOp(command: unknown): boolean {
 /** Parses JSON text, also if it was serialized twice, and turns JavaScript's forms of bytes into a list. */
 function decoded(value: unknown): unknown {
   if (typeof value === 'string') {
-    const parsed = /^\s*(?:[[{"]|(?:true|false|null)\s*$)/.test(value) ? jsonOf(value) : undefined;
+    const parsed = /^\s*(?:[[{"]|(?:true|false|null)\s*$)/.test(value) ? exactJsonOf(value) : undefined;
     return parsed === undefined ? value : decoded(parsed);
   }
   if (!isObject(value) || Array.isArray(value)) return value;
@@ -106,15 +156,9 @@ function unpacked(value: unknown): unknown {
   return (
     texts
       .filter((text) => /^\s*[[{"]/.test(text))
-      .map(jsonOf)
+      .map(exactJsonOf)
       .find((each) => each !== undefined) ?? value
   );
-}
-
-function numberIn(value: unknown): number | undefined {
-  if (typeof value === 'number') return value;
-  const isNumeric = typeof value === 'string' && /^-?\d+(?:\.\d+)?(?:e[+-]?\d{1,3})?$/i.test(value.trim());
-  return isNumeric ? Number(value) : undefined;
 }
 
 function compareValues(one: unknown, other: unknown, depth: number): Likeness {
@@ -122,10 +166,12 @@ function compareValues(one: unknown, other: unknown, depth: number): Likeness {
   if (depth > maxDepth) return 'unclear';
   const plain = decoded(one);
   const otherPlain = decoded(other);
-  if (haveSameBytes(plain, otherPlain)) return 'same';
+  if (plain === otherPlain) return 'same';
+  const ifDecoded = mayMatchByChance(plain, otherPlain) ? 'guessed' : 'same';
+  if (haveSameBytes(plain, otherPlain)) return ifDecoded;
   const left = unpacked(plain);
   const right = unpacked(otherPlain);
-  if (left === right) return 'same';
+  if (left === right) return ifDecoded;
   if (left === undefined || left === null) return isEmpty(right) ? 'same' : 'unclear';
   if (right === undefined || right === null) return isEmpty(left) ? 'same' : 'unclear';
   if (Array.isArray(left) && Array.isArray(right)) return compareLists(left, right, depth + 1);
@@ -135,22 +181,22 @@ function compareValues(one: unknown, other: unknown, depth: number): Likeness {
 }
 
 function compareScalars(one: unknown, other: unknown): Likeness {
-  const left = numberIn(one);
-  const right = numberIn(other);
-  if (left !== undefined && right !== undefined) {
-    // Two texts can have more digits than a double holds.
-    const isRounded = typeof one === typeof other && Math.abs(left) > Number.MAX_SAFE_INTEGER;
-    if (left === right) return isRounded ? 'unclear' : 'same';
+  const digits = digitsOf(one);
+  const otherDigits = digitsOf(other);
+  if (digits !== undefined && otherDigits !== undefined) {
+    const left = Number(digits);
+    const right = Number(otherDigits);
+    if (left === right) return normalized(digits) === normalized(otherDigits) ? 'same' : 'rounded';
     const isSinglePrecision = !Number.isInteger(left) && Math.fround(left) === Math.fround(right);
     return isSinglePrecision ? 'unclear' : 'different';
   }
+  if (isLongNumber(one) || isLongNumber(other)) return 'unclear';
   if (typeof one === 'string' && typeof other === 'string') return compareTexts(one, other);
   return typeof one === typeof other ? 'different' : 'unclear';
 }
 
 function worstOf(parts: readonly Likeness[]): Likeness {
-  if (parts.includes('different')) return 'different';
-  return parts.includes('unclear') ? 'unclear' : 'same';
+  return parts.reduce((worst, part) => (severityOf(part) > severityOf(worst) ? part : worst), 'same');
 }
 
 function compareLists(one: readonly unknown[], other: readonly unknown[], depth: number): Likeness {
@@ -160,10 +206,12 @@ function compareLists(one: readonly unknown[], other: readonly unknown[], depth:
   return worstOf(one.map((item, i) => compareValues(item, other[i], depth)));
 }
 
+const fieldName = (key: string): string => key.toLowerCase().replaceAll(/[_-]/g, '');
+
 /** Returns an object's fields by name. Ignores case and separators, unless that would merge two of them. */
 function fieldsOf(object: Fields): ReadonlyMap<string, unknown> {
   const entries = Object.entries(object);
-  const fields = new Map(entries.map(([key, value]) => [key.toLowerCase().replaceAll(/[_-]/g, ''), value]));
+  const fields = new Map(entries.map(([key, value]) => [fieldName(key), value]));
   return fields.size === entries.length ? fields : new Map(entries);
 }
 
@@ -176,10 +224,15 @@ function compareObjects(one: Fields, other: Fields, depth: number): Likeness {
     const ofValues = compareValues(Object.values(one)[0], Object.values(other)[0], depth);
     return worstOf([ofValues, 'unclear']);
   }
-  return worstOf(
-    names.map((name) => {
-      const likeness = compareValues(left.get(name), right.get(name), depth);
-      return likeness === 'different' && localField.test(name) ? 'unclear' : likeness;
-    }),
-  );
+  return worstOf(names.map((name) => compareField(name, left, right, depth)));
+}
+
+function compareField(
+  name: string,
+  one: ReadonlyMap<string, unknown>,
+  other: ReadonlyMap<string, unknown>,
+  depth: number,
+): Likeness {
+  const likeness = compareValues(one.get(name), other.get(name), depth);
+  return likeness === 'different' && localField.test(name) ? 'unclear' : likeness;
 }

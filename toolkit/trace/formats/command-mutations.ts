@@ -6,6 +6,7 @@
 import type { Index, Term } from '../../../src/core/types.ts';
 import { compareCommands, differOnlyInside } from './command-comparison.ts';
 import type { CommandStore } from './command-store.ts';
+import { isAlike } from './command-texts.ts';
 
 /** A command that is new in a server's log. Commands are ids in the `CommandStore`. */
 export interface Appearance {
@@ -102,6 +103,6 @@ export class CommandMutations {
   }
 
   #areSame(id: number, otherId: number): boolean {
-    return id === otherId || compareCommands(this.#commands.get(id), this.#commands.get(otherId)) === 'same';
+    return id === otherId || isAlike(compareCommands(this.#commands.get(id), this.#commands.get(otherId)));
   }
 }

@@ -7,17 +7,20 @@ import { rules } from '../rules.ts';
 import { labelOf } from '../safety.ts';
 import { CountColumn, NumberColumn, type NumberList } from './columns.ts';
 import { compareCommands, isEmpty } from './command-comparison.ts';
+import { comparedParts, contrasted } from './command-excerpts.ts';
 import { type Appearance, type Change, CommandMutations } from './command-mutations.ts';
 import { type LoggedCommand, noCommand } from './command-store.ts';
-import type { Likeness } from './command-texts.ts';
+import { isAlike, type Likeness } from './command-texts.ts';
 import type { EventTable } from './event-table.ts';
 import type { Histories } from './histories.ts';
 import type { Finding } from './majorities.ts';
 import { idOf, type State, type Step, stepsOf } from './states.ts';
-import { isolated, placeText, shortened } from './traced-event.ts';
+import { isolated, placeText } from './traced-event.ts';
 
 const doubts = {
-  serialization: 'they may be one command that is serialized in two ways',
+  unclear: 'they may be one command that is serialized in two ways',
+  rounded: 'the numbers are equal as doubles, so one server may have rounded them',
+  guessed: 'one text may be the other in hexadecimal, base64 or another encoding',
   dummy: 'the first entry after a snapshot may be a dummy',
   index: 'the start of a log is guessed',
   hashes: 'these servers have no hash in common, so they may compute hashes differently',
@@ -82,13 +85,20 @@ class Sightings {
 }
 
 /** A process's state, with the ids of the commands in its last reported log. */
-interface Logged {
+export interface Logged {
   readonly state: State;
   readonly commands: NumberList | undefined;
 }
 
+/** Returns what a process has logged after a step. An event without a log keeps the commands of `before`. */
+export function loggedAfter(table: EventTable, { row, state }: Step, before: Logged | undefined): Logged {
+  const commands = table.stateAt(row).log === undefined ? before?.commands : table.commands.idsAt(row);
+  const isKnown = state.isLogReported && !table.hasMark(row, 'unknownStart');
+  return { state, commands: isKnown ? commands : undefined };
+}
+
 /** Counts from the end of the list, because a dummy and compacted entries are removed only from the terms. */
-function commandAt({ state: { log }, commands }: Logged, index: Index): number {
+export function commandAt({ state: { log }, commands }: Logged, index: Index): number {
   if (commands === undefined || index <= log.start || index > log.last) return noCommand;
   return commands.at(commands.length - 1 - (log.last - index)) ?? noCommand;
 }
@@ -139,8 +149,7 @@ export function judgeCommands(table: EventTable, histories: Histories, limit: nu
 }
 
 function mutationNote(table: EventTable, { process, index, previous, command, row }: Change): string {
-  const before = textOf(table.commands.get(previous), false);
-  const after = textOf(table.commands.get(command), false);
+  const [before, after] = textsOf(table.commands.get(previous), table.commands.get(command));
   return (
     `Committed entry ${index} of ${labelOf(idOf(process))} changes from ${before} to ${after} in ` +
     `${placeText(table.placeAt(row))}. It is not counted, because the state machine probably mutates a value that it ` +
@@ -187,9 +196,7 @@ class CommandJudge {
     for (const step of stepsOf(table)) {
       const { row, state } = step;
       const before = logs.get(state.id);
-      const commands = table.stateAt(row).log === undefined ? before?.commands : table.commands.idsAt(row);
-      const isKnown = state.isLogReported && !table.hasMark(row, 'unknownStart');
-      const now = { state, commands: isKnown ? commands : undefined };
+      const now = loggedAfter(table, step, before);
       logs.set(state.id, now);
       this.#judge(step, now, before);
       const process = table.processAt(row);
@@ -245,7 +252,7 @@ class CommandJudge {
     const previous = commandAt(before, index);
     if (this.#mutations !== null || previous === noCommand || before.state.log.termAt(index) !== term) return;
     const isAtCommit = index > (this.commits.get(process) ?? 0);
-    if ((isAtCommit && index > commit) || this.#comparisonOf(previous, command).likeness === 'same') return;
+    if ((isAtCommit && index > commit) || isAlike(this.#comparisonOf(previous, command).likeness)) return;
     this.changes.push({ ...appearance, previous, isAtCommit });
   }
 
@@ -266,9 +273,14 @@ class CommandJudge {
     const conflicts: Conflict[] = [];
     for (const earlier of known) {
       const { likeness, alias } = this.#comparisonOf(earlier.command, later.command);
-      if (likeness === 'same' && covers(earlier)) return;
+      if (isAlike(likeness) && covers(earlier)) {
+        if (likeness === 'guessed' || likeness === 'rounded') {
+          this.#record({ rule, index, term, earlier, later, doubt: doubts[likeness] });
+        }
+        return;
+      }
       if (likeness === 'same') continue;
-      const caveat = earlier.caveat ?? later.caveat ?? (likeness === 'unclear' ? 'serialization' : null);
+      const caveat = earlier.caveat ?? later.caveat ?? (likeness === 'different' ? null : likeness);
       const ofAlias = alias === undefined ? undefined : `"${alias}" may not mean "command"`;
       conflicts.push({ rule, index, term, earlier, later, doubt: caveat === null ? ofAlias : doubts[caveat] });
     }
@@ -322,8 +334,8 @@ class CommandJudge {
     const areHashes = logged.command === undefined || loggedBefore.command === undefined;
     const server = labelOf(idOf(table.processAt(later.row)));
     const other = labelOf(idOf(table.processAt(earlier.row)));
-    const command = textOf(logged, areHashes);
-    const known = `${textOf(loggedBefore, areHashes)} (${isolated(placeText(table.placeAt(earlier.row)))})`;
+    const [command, commandBefore] = textsOf(logged, loggedBefore);
+    const known = `${commandBefore} (${isolated(placeText(table.placeAt(earlier.row)))})`;
     const message =
       rule === 'matching'
         ? `${server} has ${command} in entry ${index} of term ${term}, where ${other} had ${known}`
@@ -339,11 +351,11 @@ class CommandJudge {
 const isFiller = ({ command }: LoggedCommand, index: Index): boolean =>
   command !== undefined && (command === index || isEmpty(command));
 
-/** Shows a command, or its hash if that was compared. */
-function textOf({ command, hash }: LoggedCommand, areHashes: boolean): string {
-  const isHash = areHashes && hash !== undefined;
-  const value = shortened(JSON.stringify(isHash ? hash : command), 60);
-  return `the ${isHash ? 'hash' : 'command'} ${isolated(value)}`;
+/** Shows what differs between two commands, or between their hashes if those were compared. */
+function textsOf(one: LoggedCommand, other: LoggedCommand): readonly [string, string] {
+  const [left, right] = comparedParts(one, other);
+  const [text, otherText] = contrasted(left.value, right.value);
+  return [`the ${left.noun} ${isolated(text)}`, `the ${right.noun} ${isolated(otherText)}`];
 }
 
 /** Returns whether a log now begins with a later command of the previous one, as after a compaction and an append. */

@@ -1,5 +1,6 @@
 /** Reads the commands of log entries for `json-lines.ts`, and stores them compactly for `command-safety.ts`. */
 import { ListColumn, type NumberList } from './columns.ts';
+import { unmarked } from './exact-numbers.ts';
 import { lettersOf } from './json-fields.ts';
 import { isObject } from './lines.ts';
 import { textIn, utf8Encoder } from './utf8.ts';
@@ -34,7 +35,8 @@ function commandOf(entry: unknown): LoggedCommand | null {
   };
   const command = field(commandNames);
   const given = field(hashNames);
-  const hash = (typeof given === 'string' && given !== '') || typeof given === 'number' ? String(given) : undefined;
+  const hash =
+    (typeof given === 'string' && given !== '') || typeof given === 'number' ? unmarked(String(given)) : undefined;
   if (command !== undefined || hash !== undefined) return { command, hash };
   if (letters.some((name) => commandNames.includes(name))) return null;
   const alias = aliases.find((name) => field([name]) !== undefined);

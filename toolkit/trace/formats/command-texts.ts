@@ -1,8 +1,25 @@
 /** Decodes and compares the text forms of commands, for `command-comparison.ts`. */
 import { utf8Encoder } from './utf8.ts';
 
-/** `unclear` if the values differ in a way that serialization can explain. */
-export type Likeness = 'same' | 'unclear' | 'different';
+/**
+ * The results of a comparison, from equal to different. Values are `guessed` if only a doubtful encoding makes them
+ * equal, `rounded` if they are equal as doubles, and `unclear` if serialization can explain their difference.
+ */
+const likenesses = ['same', 'guessed', 'rounded', 'unclear', 'different'] as const;
+
+export type Likeness = (typeof likenesses)[number];
+
+export const severityOf = (likeness: Likeness): number => likenesses.indexOf(likeness);
+
+/** Returns whether two values count as one command, possibly with a note. */
+export const isAlike = (likeness: Likeness): boolean => severityOf(likeness) < severityOf('unclear');
+
+/** Returns whether two texts are so short and plain that one may encode the other by chance, as `31` does `1`. */
+export function mayMatchByChance(one: unknown, other: unknown): boolean {
+  if (typeof one !== 'string' || typeof other !== 'string') return false;
+  const shorter = Math.min(one.length, other.length);
+  return shorter < 3 || (shorter < 8 && /^[a-z\d]+$/i.test(one + other));
+}
 
 const isByte = (value: unknown): value is number =>
   typeof value === 'number' && Number.isInteger(value) && value >= -128 && value <= 255;
@@ -44,7 +61,7 @@ export function encodingOf(text: string): 'hex' | 'base64' | null {
 }
 
 /** A pointer as C, Go, Python and Rust print it, or the identity hash in Java's default `toString`. */
-const address = /\b0x[\da-f]{6,16}\b|(?<=[\w;])@[\da-f]{4,8}\b/gi;
+export const address: RegExp = /\b0x[\da-f]{6,16}\b|(?<=[\w;])@[\da-f]{4,8}\b/gi;
 const token = /-?\d+(?:\.\d+)?(?:e[+-]?\d+)?(?![\p{L}\d])|[\p{L}\p{M}\d]+|[^\s=:,;&|_'"`()[\]{}<>]/gu;
 const brackets = /[()[\]{}<>]/g;
 const separators = /[\s=:,;&|_'"`]/g;

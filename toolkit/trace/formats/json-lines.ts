@@ -3,7 +3,9 @@
  * them for DisViz. Field names may use Go style (`Term`) or snake case (`voted_for`).
  */
 import type { EventTable } from './event-table.ts';
+import { exactJsonOf, hasLongNumber } from './exact-numbers.ts';
 import { commitOf, type FieldName, Fields, logOf, snapshotOf, voteOf, votersOf } from './json-fields.ts';
+import { isObject } from './lines.ts';
 import { countOf, type JsonLine, roleOf, shortened, timeOf } from './traced-event.ts';
 import type { VectorClocks } from './vector-clocks.ts';
 
@@ -30,6 +32,17 @@ export function readJsonLines(lines: Iterable<JsonLine>, table: EventTable, cloc
 }
 
 const textOf = (value: unknown): string | undefined => (typeof value === 'string' ? shortened(value) : undefined);
+
+/** Returns the entries of a line's log with their long numbers intact. Only a line that has any is parsed again. */
+function exactEntries({ text, value }: JsonLine, entries: readonly unknown[]): readonly unknown[] {
+  if (!entries.some(isObject)) return entries;
+  // A timestamp in nanoseconds is a long number too, but it is outside the lists.
+  if (!hasLongNumber(text.slice(text.indexOf('['), text.lastIndexOf(']')))) return entries;
+  const key = Object.keys(value).find((name) => value[name] === entries);
+  const exact = exactJsonOf(text);
+  const log = isObject(exact) && key !== undefined ? exact[key] : undefined;
+  return Array.isArray(log) ? log : entries;
+}
 
 /** The aliases that may mean something else. While that is in doubt, they are displayed, but prove no violation. */
 const ambiguous = [
@@ -73,7 +86,8 @@ class JsonReader {
     } as const;
     const voters = fields.optional('voters', 'a list of processes, or two lists', votersOf);
     const row = this.#clocks.add({ place, process, text, clock, time, reported, voters });
-    if (log !== undefined && !fields.guessed.includes('log')) this.#table.commands.add(row, log.entries);
+    if (log !== undefined && !fields.guessed.includes('log'))
+      this.#table.commands.add(row, exactEntries(line, log.entries));
     this.#mentionsSnapshot ||= /snapshot|compact/i.test(text);
     for (const field of fields.dropped) this.#drop(row, field);
     if (fields.guessed.includes('role')) this.#table.notes.add('Read "state" as "role"', place);

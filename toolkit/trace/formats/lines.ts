@@ -88,7 +88,7 @@ export function* linesOf(files: readonly TraceFile[]): Generator<JsonLine | Othe
       for (const { text, value } of partsOf(line.text)) {
         if (cut !== null) yield { place: cut, value: null, isDamaged: cut.line !== place.line };
         cut = null;
-        if (isObject(value)) yield { place, value };
+        if (isObject(value)) yield { place, value, text: text.slice(0, text.lastIndexOf('}') + 1) };
         else if (fieldOfEvent.test(text) && isCut(text)) cut = place;
         else yield { place, value: null, isDamaged: fieldOfEvent.test(text) };
       }

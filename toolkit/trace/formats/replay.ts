@@ -2,8 +2,10 @@
 import type { NodeId, Term } from '../../../src/core/types.ts';
 import { lastOf, type LogPicture, termIn } from '../picture.ts';
 import type { EntryRecord, TraceRecord } from '../records.ts';
-import { labelOf, type BrokenRule, type LogTerms } from '../safety.ts';
+import { labelOf, type BrokenRule } from '../safety.ts';
 import { CountColumn, NumberColumn } from './columns.ts';
+import { CommandEntries } from './command-entries.ts';
+import { commandAt, type Logged, loggedAfter } from './command-safety.ts';
 import type { EventTable } from './event-table.ts';
 import { idOf, stepsOf } from './states.ts';
 import { isolated, placeText } from './traced-event.ts';
@@ -47,12 +49,14 @@ export function replay(trace: ForeignTrace): ReadTrace {
 function recordsOf(table: EventTable): TraceRecord[] {
   const all = [...table.lanes.keys()].map(idOf);
   const leaders = new Map<Term, NodeId>();
-  const logs = new Map<NodeId, { readonly terms: LogTerms; readonly picture: LogPicture }>();
+  const logs = new Map<NodeId, DrawnLog>();
+  const entries = new CommandEntries(table.commands);
   const times = new NumberColumn();
   const terms = new CountColumn();
   const records: TraceRecord[] = [];
   let flights = 0;
-  for (const { row, at, state } of stepsOf(table)) {
+  for (const step of stepsOf(table)) {
+    const { row, at, state } = step;
     const { id, term, role, vote, commit, voters } = state;
     times.set(row, at);
     terms.set(row, term);
@@ -64,8 +68,9 @@ function recordsOf(table: EventTable): TraceRecord[] {
       records.push({ at: sent, name: 'Flight', id: ++flights, msg, sent, due: at, lost: null });
     }
     const before = logs.get(id);
-    const log = before?.terms === state.log ? before.picture : pictureOf(state.log, before?.picture ?? emptyLog);
-    logs.set(id, { terms: state.log, picture: log });
+    const logged = loggedAfter(table, step, before);
+    const log = before?.state.log === state.log ? before.picture : pictureOf(logged, before, entries);
+    logs.set(id, { ...logged, picture: log });
     const conf = [voters[0]?.map(idOf) ?? all, voters[1]?.map(idOf) ?? []] as const;
     const replica = { node: id, role, state: { term, commit, vote }, last: lastOf(log), conf };
     const rest = { learners: [], leader: leaders.get(term) ?? null, timer: null, applied: commit };
@@ -73,18 +78,27 @@ function recordsOf(table: EventTable): TraceRecord[] {
     const text = table.display?.texts[row] ?? '';
     if (text !== '') records.push({ at, name: 'Note', text: `${labelOf(id)}: ${isolated(text)}`, nodes: [id] });
   }
+  entries.showDifferences();
   return records;
+}
+
+interface DrawnLog extends Logged {
+  readonly picture: LogPicture;
 }
 
 const emptyLog: LogPicture = { start: { index: 0, term: 0 }, entries: [] };
 
-/** Builds the picture of a log. Reuses the entries of `before`, because a process reports its whole log each time. */
-function pictureOf(log: LogTerms, before: LogPicture): LogPicture {
+/** Builds the picture of a log. Reuses the entries of `drawn`, because a process reports its whole log each time. */
+function pictureOf(logged: Logged, drawn: DrawnLog | undefined, source: CommandEntries): LogPicture {
+  const { log } = logged.state;
+  const before = drawn?.picture ?? emptyLog;
   const entries = Array.from({ length: log.last - log.start }, (_, i): EntryRecord => {
     const index = log.start + i + 1;
     const term = log.termAt(index) ?? 0;
     const old = before.entries[index - before.start.index - 1];
-    return old?.term === term ? old : { index, term, kind: 'command' };
+    const command = commandAt(logged, index);
+    const isUnchanged = drawn !== undefined && old?.term === term && commandAt(drawn, index) === command;
+    return isUnchanged ? old : source.entryOf(index, term, command);
   });
   const hasSameRange = log.start === before.start.index && log.last === lastOf(before);
   if (hasSameRange && entries.every((entry, i) => entry === before.entries[i])) return before;

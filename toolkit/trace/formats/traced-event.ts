@@ -55,6 +55,8 @@ export interface ReceivedMessage {
 export interface JsonLine {
   readonly place: SourceLocation;
   readonly value: Readonly<Record<string, unknown>>;
+  /** The JSON text of `value`. */
+  readonly text: string;
 }
 
 /** Returns an error that names the line and field that could not be parsed. */
