@@ -5,6 +5,7 @@ import {
   useContext,
   useEffect,
   useLayoutEffect,
+  useRef,
   useState,
   useSyncExternalStore,
 } from 'react';
@@ -16,6 +17,7 @@ import { ControlsContext } from '../view/offered-controls.ts';
 import { type Lesson, notationAt, type Prediction } from './lesson.ts';
 import { LessonPlayer } from './lesson-player.ts';
 import { SourceLink } from './source-link.tsx';
+import { keepEndInView } from './keep-end-in-view.ts';
 
 interface LessonPanelProps {
   readonly lesson: Lesson;
@@ -70,6 +72,16 @@ export function LessonPanel(props: LessonPanelProps): ReactElement | null {
     const top = document.querySelector('.stage')?.getBoundingClientRect().top ?? 0;
     if (place.phase === 'playing' && top < 0) scrollBy(0, top);
   }, [place.phase]);
+  const panel = useRef<HTMLElement>(null);
+  // A step is read from its start, wherever the one before has scrolled to.
+  useEffect(() => {
+    panel.current?.scrollTo(0, 0);
+  }, [place.step]);
+  const isAnswered = place.phase === 'introduced' && answers.has(place.step);
+  useEffect(() => {
+    if (panel.current === null || !(isShown || isAnswered)) return undefined;
+    return keepEndInView(panel.current);
+  }, [isShown, isAnswered, place.step]);
 
   const step = lesson.steps[place.step];
   if (step === undefined) return null;
@@ -77,7 +89,7 @@ export function LessonPanel(props: LessonPanelProps): ReactElement | null {
   const answer = answers.get(place.step) ?? null;
   const canGoBack = place.step > 0 || place.phase !== 'introduced' || onPrevious !== null;
   return (
-    <section className="panel lesson" aria-label="Lesson">
+    <section ref={panel} className="panel lesson" aria-label="Lesson">
       <h2>
         {lesson.title}{' '}
         <small>
