@@ -1,5 +1,6 @@
 /** The landing page keeps its boats beside other pages, and explains every boat that appears or disappears. */
 import type { Page } from 'playwright/test';
+import { cablesOf } from '../demo/home/cables.ts';
 import { expect, test } from './fixtures.ts';
 import { expectBoats, expectScore, frameOf, memberIds, names } from './landing-story.ts';
 
@@ -184,4 +185,18 @@ test('explains boats that are refused, or pending when their sea closes or the p
   await page.reload();
   await expect(journal).toContainText(/Boat 8 was (not acknowledged|committed after all)/);
   await expect(journal).toContainText('B’s boat 2 was refused');
+});
+
+test('explains a boat that a cut-off sea gives up, without saying that the sea stopped @long', async ({
+  openTab,
+  demo,
+}) => {
+  const page = await openTab(demo);
+  await expectReady(page);
+  const sea = (await page.locator('.sea[data-role="follower"]').first().getAttribute('data-name')) ?? '';
+  for (const cable of cablesOf(sea)) await page.locator(`[data-cable="${cable}"]`).click();
+  // Once the sea has missed its leader, it has nobody to send a boat to.
+  await expect(page.locator(`.sea[data-name="${sea}"]`)).toHaveAttribute('data-role', /candidate/);
+  await frameOf(page, sea).getByRole('button', { name: 'Place 7,' }).click();
+  await expect(page.locator('.latest-note')).toContainText(`${sea} could not hand it to a leader`);
 });

@@ -6,7 +6,7 @@ import type { Boats, Move } from '../live-example/boat.ts';
 import type { Progress } from '../live-example/view.ts';
 import { browserStorage } from '../shared/page-storage.ts';
 
-/** `late`: committed after it had `failed`. `foreign`: proposed by none of the three seas. */
+/** `late`: committed after it was `failed` or `unknown`. `foreign`: proposed by none of the three seas. */
 type Fate = Progress | 'late' | 'foreign';
 
 interface JournalEntry extends Move {
@@ -20,15 +20,18 @@ export interface Note {
   readonly text: string;
 }
 
-/** Refusals are the only entries that a visitor can pile up without closing a sea. */
-const keptRefusals = 20;
+/** A visitor can pile up refused and withdrawn boats without closing a sea. */
+const keptDiscarded = 20;
 
 const sentences: Readonly<Record<Fate, (entry: JournalEntry) => string>> = {
   pending: ({ place, sea }) => `Boat ${place} is dashed while ${sea} waits for a majority to store it.`,
   acknowledged: ({ place, sea }) => `Boat ${place} was added in ${sea}, and acknowledged.`,
   refused: ({ place, sea }) => `${sea}’s boat ${place} was refused: another boat had that place first.`,
+  withdrawn: ({ place, sea }) =>
+    `Boat ${place} was not acknowledged: ${sea} could not hand it to a leader, and gave up. No log will commit it.`,
+  unknown: ({ place, sea }) => `Boat ${place} was not acknowledged, and ${sea} cannot tell whether a log has it.`,
   failed: ({ place, sea }) => `Boat ${place} was not acknowledged before ${sea} stopped. A log may still commit it.`,
-  late: ({ place, sea }) => `Boat ${place} was committed after all: a log kept it when ${sea} stopped.`,
+  late: ({ place, sea }) => `Boat ${place} was committed after all: a log had kept it, although ${sea} got no answer.`,
   foreign: ({ place }) => `Boat ${place} was added by another tab or phone, and is not in the score.`,
 };
 
@@ -66,7 +69,7 @@ export class BoatJournal {
 
   record({ place, boat }: Move, sea: string, fate: Fate): void {
     const entries = [{ place, boat, sea, fate }, ...this.#entries.filter((entry) => entry.boat !== boat)];
-    const dropped = entries.filter((entry) => entry.fate === 'refused').slice(keptRefusals);
+    const dropped = entries.filter((entry) => ['refused', 'withdrawn'].includes(entry.fate)).slice(keptDiscarded);
     this.#entries = entries.filter((entry) => !dropped.includes(entry));
     browserStorage.setItem(this.#key, JSON.stringify(this.#entries));
   }
@@ -85,7 +88,7 @@ export class BoatJournal {
   notice(boats: Boats, acknowledged: readonly Move[]): void {
     for (const [place, boat] of Object.entries(boats)) {
       const entry = this.#entries.find((each) => each.boat === boat);
-      if (entry?.fate === 'failed') this.record(entry, entry.sea, 'late');
+      if (entry?.fate === 'failed' || entry?.fate === 'unknown') this.record(entry, entry.sea, 'late');
       if (entry !== undefined || initialBoats.includes(boat)) continue;
       const move = { place: Number(place), boat };
       if (acknowledged.some((each) => each.boat === boat)) this.record(move, 'an earlier visit', 'acknowledged');

@@ -9,7 +9,8 @@ import { Water } from './water.ts';
 
 export type { Boats, Move } from './boat.ts';
 
-type Outcome = 'acknowledged' | 'refused' | 'failed';
+/** `withdrawn`: never sent. `failed`: sent before the member closed. `unknown`: sent, and lost track of otherwise. */
+type Outcome = 'acknowledged' | 'refused' | 'withdrawn' | 'failed' | 'unknown';
 export type Progress = 'pending' | Outcome;
 
 /** What the landing page can do with a member. */
@@ -58,7 +59,7 @@ let report: ((move: Move, progress: Progress) => void) | null = null;
 let clearStatus: ReturnType<typeof setTimeout> | undefined;
 
 async function launch(place: number): Promise<Outcome> {
-  if (propose === null || pending.has(place)) return 'failed';
+  if (propose === null || pending.has(place)) return 'withdrawn';
   const move = newMove(place);
   status.textContent = '';
   pending.add(place);
@@ -77,12 +78,14 @@ async function launch(place: number): Promise<Outcome> {
   return outcome;
 }
 
-function showFailure({ place }: Move, { code, userMessage }: RaftError): Outcome {
+function showFailure({ place }: Move, { code, outcome, userMessage }: RaftError): Outcome {
   const isRefused = code === 'REJECTED';
   status.textContent = `${isRefused ? 'Refused' : 'Not acknowledged'}: boat ${place}. ${userMessage}`;
   clearTimeout(clearStatus);
   clearStatus = setTimeout(() => (status.textContent = ''), refusalMs);
-  return isRefused ? 'refused' : 'failed';
+  if (isRefused) return 'refused';
+  if (outcome === 'not-done') return 'withdrawn';
+  return code === 'CLOSED' ? 'failed' : 'unknown';
 }
 
 export function draw(state: Boats): void {
