@@ -1,7 +1,6 @@
 /** The landing page's first screen: the score, one prompt, and the seas. */
 import { type ReactElement, useCallback, useEffect, useState, useSyncExternalStore } from 'react';
 import { createPortal } from 'react-dom';
-import { createRoot } from 'react-dom/client';
 import { explainOrigin } from '../cluster/cluster-origin.ts';
 import { FrameCluster } from '../cluster/frame-cluster.ts';
 import { claimSlot } from '../cluster/saved-cluster.ts';
@@ -10,6 +9,7 @@ import { usePhonesCanJoin } from '../cluster/use-phones.ts';
 import { useRedrawing } from '../cluster/use-redrawing.ts';
 import type { BoatMember } from '../live-example/view.ts';
 import { reachableSignaling } from '../shared/signaling-probe.ts';
+import { createTranslatableRoot } from '../shared/translatable-root.ts';
 import { firstNote } from './boat-journal.ts';
 import { Challenge } from './challenge.ts';
 import { Internals } from './internals.tsx';
@@ -26,7 +26,7 @@ const patienceMs = 30_000;
 export async function showCluster(place: Element, scorePlace: Element): Promise<void> {
   const [slot, signaling] = await Promise.all([claimSlot('boats'), reachableSignaling()]);
   const cluster: Cluster = new FrameCluster({ page: 'live-example/', slot, signaling });
-  createRoot(place).render(<BoatCluster {...{ cluster, scorePlace }} />);
+  createTranslatableRoot(place).render(<BoatCluster {...{ cluster, scorePlace }} />);
 }
 
 function useChallenge(cluster: Cluster): Challenge | null {

@@ -1,11 +1,11 @@
 /** The entry of the lab. */
 import { StrictMode } from 'react';
-import { createRoot } from 'react-dom/client';
 import { lessonToResume } from '../lessons/all.ts';
 import { finishedLessons } from './finished.ts';
 import { Lab } from './lab.tsx';
 import { isSandboxed } from './start-worker.ts';
 import { keepOffline } from '../shared/keep-offline.ts';
+import { createTranslatableRoot } from '../shared/translatable-root.ts';
 import '../shared/frame.css';
 
 const isEmbedded = document.documentElement.className === 'embedded';
@@ -26,7 +26,7 @@ if (location.hash === '#learn') history.replaceState(null, '', `#lesson=${lesson
 
 const root = document.querySelector('#root');
 if (root === null) throw new Error('the page has no root');
-createRoot(root).render(
+createTranslatableRoot(root).render(
   <StrictMode>
     <main>
       <h1>Raft visualizer: watch a cluster and inject faults</h1>

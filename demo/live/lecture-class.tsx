@@ -3,10 +3,10 @@
  * it as any other class.
  */
 import { createGroup, type GroupId, openGroup, RaftError } from 'flotilla';
-import { createRoot } from 'react-dom/client';
 import { LinkCode } from '../shared/link-code.tsx';
 import { linkForOthers, signalingHere, signalingOf } from '../shared/signaling.ts';
 import { canStore } from '../shared/start-problem.ts';
+import { createTranslatableRoot } from '../shared/translatable-root.ts';
 import { ClassMember } from './class-member.ts';
 import { type ClassProgress, isOwnTask, progressIn, setTask, taskIn } from './class-tasks.ts';
 import { tabOptions, type DemoGroup, classOptions } from './class-presence.ts';
@@ -91,5 +91,5 @@ export async function openClass(id?: string): Promise<LectureClass> {
 
 /** Draws the way into a class: the QR code, or the reason why phones cannot join. */
 export function drawCode(element: Element, address: string): void {
-  createRoot(element).render(<LinkCode address={address} title="Link to this class" isClass />);
+  createTranslatableRoot(element).render(<LinkCode address={address} title="Link to this class" isClass />);
 }

@@ -1,6 +1,6 @@
 /** The entry of the demo. */
 import { StrictMode } from 'react';
-import { createRoot } from 'react-dom/client';
+import { createTranslatableRoot } from '../shared/translatable-root.ts';
 import { App } from './app.tsx';
 import './live.css';
 
@@ -11,7 +11,7 @@ addEventListener('pageshow', (event) => {
 
 const root = document.querySelector('#root');
 if (root === null) throw new Error('the page has no root');
-createRoot(root).render(
+createTranslatableRoot(root).render(
   <StrictMode>
     <App />
   </StrictMode>,

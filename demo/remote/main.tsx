@@ -2,10 +2,10 @@
 import { type Cause, joinGroup, RaftError } from 'flotilla';
 import { useOpenGroup } from 'flotilla/react';
 import { type ReactElement, StrictMode } from 'react';
-import { createRoot } from 'react-dom/client';
 import { iceServers } from '../shared/ice-servers.ts';
 import { inviteAt } from '../shared/signaling.ts';
 import { canStore, hasWebRtc, needsWebRtc } from '../shared/start-problem.ts';
+import { createTranslatableRoot } from '../shared/translatable-root.ts';
 import { remote } from './machine.ts';
 import './remote.css';
 
@@ -77,7 +77,7 @@ function Remote(): ReactElement {
 
 const root = document.querySelector('#root');
 if (root === null) throw new Error('the page has no root');
-createRoot(root).render(
+createTranslatableRoot(root).render(
   <StrictMode>
     <Remote />
   </StrictMode>,

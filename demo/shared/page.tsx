@@ -18,7 +18,6 @@ import {
 } from 'flotilla';
 import { GroupProvider, type OpeningProgress, useConnection, useGroup, useOpenGroup } from 'flotilla/react';
 import { type ReactElement, type ReactNode, StrictMode, useEffect, useState } from 'react';
-import { createRoot } from 'react-dom/client';
 import { ConfirmJoin } from './confirm-join.tsx';
 import { iceServers } from './ice-servers.ts';
 import { here, type Here } from './online-users.tsx';
@@ -28,6 +27,7 @@ import { browserStorage } from './page-storage.ts';
 import { SameName } from './same-name.tsx';
 import { inviteAt, signalingHere } from './signaling.ts';
 import { explainFailure } from './start-problem.ts';
+import { createTranslatableRoot } from './translatable-root.ts';
 import { userName } from './user-name.ts';
 import './page.css';
 
@@ -204,7 +204,7 @@ export function showPage<State, Command, Result>(
   addEventListener('pageshow', (event) => {
     if (event.persisted) location.reload();
   });
-  createRoot(root).render(
+  createTranslatableRoot(root).render(
     <StrictMode>
       <Page kind={kind} machine={machine}>
         {content}
