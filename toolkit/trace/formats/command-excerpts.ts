@@ -1,7 +1,7 @@
 /** Prints commands for messages and for the visualizer. Of two long commands, it prints the part that differs. */
 import { differingPart } from './command-comparison.ts';
 import type { LoggedCommand } from './command-store.ts';
-import { address } from './command-texts.ts';
+import { replaceAddresses } from './command-texts.ts';
 import { exactTextOf, isLongNumber } from './exact-numbers.ts';
 import { shortened } from './traced-event.ts';
 
@@ -50,8 +50,8 @@ function partText(value: unknown): string {
 function valueExcerpts(one: unknown, other: unknown): readonly [string, string] {
   if (!isText(one) || !isText(other)) return excerpts(partText(one), partText(other));
   // Addresses differ between any two servers, so they would hide another difference.
-  const left = one.replaceAll(address, '…');
-  const right = other.replaceAll(address, '…');
+  const left = replaceAddresses(one, '…');
+  const right = replaceAddresses(other, '…');
   const [ofLeft, ofRight] = left === right ? excerpts(one, other) : excerpts(left, right);
   return [JSON.stringify(ofLeft), JSON.stringify(ofRight)];
 }

@@ -61,11 +61,13 @@ export function encodingOf(text: string): 'hex' | 'base64' | null {
 }
 
 /** A pointer as C, Go, Python and Rust print it, or the identity hash in Java's default `toString`. */
-export const address: RegExp = /\b0x[\da-f]{6,16}\b|(?<=[\w;])@[\da-f]{4,8}\b/gi;
+const address = /\b0x[\da-f]{6,16}\b|(?<=[\w;])@[\da-f]{4,8}\b/gi;
 const token = /-?\d+(?:\.\d+)?(?:e[+-]?\d+)?(?![\p{L}\d])|[\p{L}\p{M}\d]+|[^\s=:,;&|_'"`()[\]{}<>]/gu;
 const brackets = /[()[\]{}<>]/g;
 const separators = /[\s=:,;&|_'"`]/g;
 const timestamp = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d/;
+
+export const replaceAddresses = (text: string, replacement: string): string => text.replaceAll(address, replacement);
 
 /** Splits a text into words, numbers and operators, regardless of case and of the notation of numbers. */
 function tokensOf(text: string): string[] {
@@ -108,8 +110,8 @@ function isAbbreviation(short: string, long: string): boolean {
 /** Compares two unequal texts that are not JSON. They may be commands, or what a `toString` method made of them. */
 export function compareTexts(one: string, other: string): Likeness {
   if (encodingOf(one) !== encodingOf(other)) return 'unclear';
-  const left = one.replaceAll(address, '');
-  const right = other.replaceAll(address, '');
+  const left = replaceAddresses(one, '');
+  const right = replaceAddresses(other, '');
   if (left === right) return 'unclear';
   if (encodingOf(one) !== null) return 'different';
   if (isAbbreviation(one, other) || isAbbreviation(other, one)) return 'unclear';
