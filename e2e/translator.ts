@@ -2,7 +2,7 @@
 import type { Page } from 'playwright/test';
 
 export const translators = ['Chrome', 'Firefox'] as const;
-export type Translator = (typeof translators)[number];
+type Translator = (typeof translators)[number];
 
 /**
  * Runs in the page. A translation is the text in capitals, between « and ». Adjacent text nodes are translated as one.
