@@ -18,6 +18,7 @@ import { type Lesson, notationAt, type Prediction } from './lesson.ts';
 import { LessonPlayer } from './lesson-player.ts';
 import { SourceLink } from './source-link.tsx';
 import { keepEndInView } from './keep-end-in-view.ts';
+import { revealStage } from './reveal-stage.ts';
 
 interface LessonPanelProps {
   readonly lesson: Lesson;
@@ -67,10 +68,8 @@ export function LessonPanel(props: LessonPanelProps): ReactElement | null {
   useEffect(() => {
     if (isFinished) onFinish(lesson);
   }, [isFinished, lesson, onFinish]);
-  // On a phone, the button that plays a step is far below the ring. `scrollIntoView` would also move an embedding page.
   useEffect(() => {
-    const top = document.querySelector('.stage')?.getBoundingClientRect().top ?? 0;
-    if (place.phase === 'playing' && top < 0) scrollBy(0, top);
+    if (place.phase === 'playing') revealStage();
   }, [place.phase]);
   const panel = useRef<HTMLElement>(null);
   // A step is read from its start, wherever the one before has scrolled to.

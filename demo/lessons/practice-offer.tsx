@@ -7,6 +7,7 @@ import { useRuleSearch } from '../lab/rule-breaker.tsx';
 import { tasks } from '../tasks/all.ts';
 import type { Task } from '../tasks/task.ts';
 import type { Practice } from './lesson.ts';
+import { revealStage } from './reveal-stage.ts';
 
 interface PracticeOfferProps {
   readonly practice: Practice;
@@ -29,6 +30,7 @@ export function PracticeOffer({ practice, player, onTask, onBreaking }: Practice
   const breakRule = (): void => {
     onBreaking(true);
     search(rule.mutant);
+    revealStage();
   };
   return (
     <>
