@@ -15,6 +15,7 @@ import { fullNotation, NotationContext } from '../view/notation.ts';
 import { allControls, type Control, ControlsContext } from '../view/offered-controls.ts';
 import type { Selection } from '../view/ring.tsx';
 import { Timeline } from '../view/timeline.ts';
+import { violatedIndexIn } from '../view/violated-entry.ts';
 import { readOfferingLesson, readSelection } from './address.ts';
 import { isControlled, notify } from './parent-page.ts';
 import { ClusterMenu } from './cluster-menu.tsx';
@@ -344,7 +345,9 @@ interface LogsProps {
 
 function AllLogs({ player, ...props }: LogsProps): ReactElement {
   const picture = useFrame(player, (frame) => frame.picture);
-  return <Logs picture={picture} {...props} />;
+  const violation = useFrame(player, ({ broken, time }) => (broken?.at === time ? broken.message : null));
+  const violated = violation === null ? undefined : violatedIndexIn(violation);
+  return <Logs picture={picture} violated={violated} {...props} />;
 }
 
 function RunEventLog({

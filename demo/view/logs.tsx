@@ -7,7 +7,15 @@ import {
   type ProgressPicture,
   termIn,
 } from 'flotilla/devtools';
-import { type CSSProperties, memo, type NamedExoticComponent, type ReactElement, useContext } from 'react';
+import {
+  type CSSProperties,
+  memo,
+  type NamedExoticComponent,
+  type ReactElement,
+  useContext,
+  useEffect,
+  useRef,
+} from 'react';
 import { entryText, letterOf, shortNameOf } from './names.ts';
 import { colourClass, NotationContext } from './notation.ts';
 import { ControlsContext } from './offered-controls.ts';
@@ -26,6 +34,8 @@ interface LogsProps {
   readonly hasSpareColumn?: boolean;
   /** Further names of the logs, by member. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** The index of an entry that violates a rule. It is scrolled into view, and differing commands in it are marked. */
+  readonly violated?: number | undefined;
   readonly selection: Selection;
   readonly onSelect: (selection: Selection) => void;
 }
@@ -38,18 +48,42 @@ function referenceLog(picture: Picture): LogPicture | null {
   return leaderOf(picture)?.log ?? best ?? null;
 }
 
+/** Returns whether two members show different commands in entries with this index and the same term. */
+function hasRivalCommands(members: readonly MemberPicture[], index: number): boolean {
+  const entries = members.flatMap(({ log }) => log.entries[index - log.start.index - 1] ?? []);
+  const printed = entries.filter(({ text }) => text !== undefined);
+  return printed.some((one) => printed.some((other) => one.term === other.term && one.text !== other.text));
+}
+
+/** Centres a column in the part of the table that the members' names leave free. */
+function scrollToColumn(region: HTMLElement, column: number): void {
+  const headers = region.querySelectorAll('thead th');
+  const names = headers[0]?.getBoundingClientRect();
+  const target = headers[column + 1]?.getBoundingClientRect();
+  if (names === undefined || target === undefined) return;
+  const { left, right } = region.getBoundingClientRect();
+  region.scrollBy({ left: (target.left + target.right - (left + names.width + right)) / 2 });
+}
+
 export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
   picture,
   hasSpareColumn = false,
   labels,
+  violated,
   selection,
   onSelect,
 }: LogsProps): ReactElement {
   const notation = useContext(NotationContext);
   const canFollow = useContext(ControlsContext).has('rest');
   const members = [...picture.members.values()];
-  const last = Math.max(1, ...members.map(({ log }) => lastOf(log) + (hasSpareColumn ? 1 : 0)));
+  const end = Math.max(1, ...members.map(({ log }) => lastOf(log) + (hasSpareColumn ? 1 : 0)));
+  const last = violated === undefined ? end : Math.min(end, Math.max(shownEntries, violated + shownEntries / 2));
   const first = Math.max(1, last - shownEntries + 1);
+  const disputed = violated !== undefined && hasRivalCommands(members, violated) ? violated : undefined;
+  const region = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    if (region.current !== null && violated !== undefined) scrollToColumn(region.current, violated - first);
+  }, [violated, first, picture]);
   const indexes = Array.from({ length: last - first + 1 }, (_, i) => first + i);
   const reference = referenceLog(picture);
   const leader = leaderOf(picture);
@@ -64,6 +98,7 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
   const hasStates = notation.has('states') && members.some(({ appliedState }) => appliedState !== undefined);
   return (
     <div
+      ref={region}
       className={hasStates ? 'logs with-states' : 'logs'}
       role="region"
       aria-label="Logs"
@@ -77,7 +112,7 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
               <span className="for-readers">Member</span>
             </th>
             {indexes.map((index) => (
-              <th key={index} scope="col" className={chosen === index ? 'chosen' : undefined}>
+              <th key={index} scope="col" className={chosen === index || violated === index ? 'chosen' : undefined}>
                 {canFollow ? (
                   <button
                     type="button"
@@ -124,6 +159,7 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
                 applied={member.applied}
                 durable={member.durable}
                 reference={notation.has('conflicts') ? reference : null}
+                disputed={disputed}
                 match={known(member)?.match}
                 next={known(member)?.next}
                 name={letterOf(member.id)}
@@ -157,6 +193,8 @@ interface EntriesProps {
   readonly applied: number;
   readonly durable: number;
   readonly reference: LogPicture | null;
+  /** The index at which the members have different commands. */
+  readonly disputed: number | undefined;
   /** What the leader knows of this log, if it keeps one of another member. */
   readonly match: number | undefined;
   readonly next: number | undefined;
@@ -166,7 +204,7 @@ interface EntriesProps {
 
 /** The entries of one member. They change more rarely than all the rest that a picture holds. */
 const Entries = memo(function Entries(props: EntriesProps): ReactElement {
-  const { first, last, log, commit, applied, durable, reference, match, next, name, leader } = props;
+  const { first, last, log, commit, applied, durable, reference, disputed, match, next, name, leader } = props;
   const notation = useContext(NotationContext);
   const cellOf = (index: number): ReactElement => {
     const entry = log.entries[index - log.start.index - 1];
@@ -191,12 +229,14 @@ const Entries = memo(function Entries(props: EntriesProps): ReactElement {
       isOpen ? 'open' : hasStages ? stage : '',
       isVolatile ? 'volatile' : '',
       isConflict ? 'conflict' : '',
+      index === disputed ? 'disputed' : '',
       notation.has('commit-index') && index === commit ? 'last-committed' : '',
     ];
     const words = [
       `entry ${index}${notation.has('terms') ? ` of term ${entry.term}` : ''}: ${entryText(entry)}`,
       isOpen ? 'not known to be committed' : notation.has('commitment') ? stage : '',
       isVolatile ? 'not on disk yet' : '',
+      index === disputed ? 'the servers have different commands here' : '',
       isConflict ? 'conflicts with the leader’s log' : '',
     ];
     return (
