@@ -21,7 +21,7 @@ test('a task that a lesson offers leads to the next lesson, also after a reload 
   await expect(page.getByRole('rowheader').last()).toHaveText('S7 (f)');
 });
 
-test('a rule that a lesson offers is broken beside it, and the course goes on @long', async ({ page, demo }) => {
+test('a rule that a lesson offers is broken beside it, and the course continues @long', async ({ page, demo }) => {
   await page.goto(`${demo}lab/#lesson=election&step=99`);
   await button(page, 'Break a rule: A member votes for every candidate').click();
   const link = page.getByRole('alert').getByRole('link', { name: 'Lesson: Leader election' });
