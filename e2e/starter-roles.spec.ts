@@ -1,29 +1,17 @@
 /** A developer adds roles to a deployed starter, as docs/guides/access-control.md says. */
 import type { BrowserContext, Page } from 'playwright/test';
-import { createProject, type CreatedProject } from './created-project.ts';
-import { DeployedProject } from './deployed-project.ts';
+import { test as base } from './deployed-fixtures.ts';
+import type { DeployedProject } from './deployed-project.ts';
 import { blockOf } from './example.ts';
-import { test as base, expect } from './fixtures.ts';
+import { expect } from './fixtures.ts';
 import { add, button, cards, linkOf, newTab, status } from './starter.ts';
 
 interface Fixtures {
-  readonly project: CreatedProject;
-  readonly site: DeployedProject;
   /** Opens the address in a new browser. */
   readonly visit: (address: string) => Promise<Page>;
 }
 
 const test = base.extend<Fixtures>({
-  async project({}, use) {
-    const project = await createProject();
-    await use(project);
-    project.remove();
-  },
-  async site({ project }, use) {
-    const site = await DeployedProject.open(project);
-    await use(site);
-    await site.stop();
-  },
   async visit({ browser }, use) {
     const contexts: BrowserContext[] = [];
     await use(async (address) => {
@@ -62,7 +50,7 @@ async function share(page: Page, access: string, creation?: string): Promise<str
   return link;
 }
 
-/** Only a user who is no owner is told this. */
+/** Only users other than owners see this message. */
 async function expectNoLink(page: Page, access: string): Promise<void> {
   await openShare(page, access);
   await expect(page.getByRole('dialog')).toContainText('Ask an owner');
