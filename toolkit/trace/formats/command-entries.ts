@@ -9,7 +9,7 @@ import { isolated } from './traced-event.ts';
 
 /** The characters that a cell of the log table has room for. */
 const cellLength = 24;
-/** A command is compared with so many others of its entry. */
+/** The maximum number of other commands of its entry with which a command is compared. */
 const maxRivals = 8;
 
 type Entry = Omit<EntryRecord, 'text'> & { text?: string };

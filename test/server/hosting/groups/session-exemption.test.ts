@@ -25,7 +25,7 @@ function storeOf({ snapshot, data }: ReturnType<typeof snapshotOf>, isReadable =
   };
 }
 
-test('K13 measures each offer anew, also one that repeats the id or the size of the last', () => {
+test('K13 measures each offer separately, even one that repeats the id or the size of the last', () => {
   const exemption = new SessionExemption(limit);
   const offers = [snapshotOf('a', 0, 3000, 100), snapshotOf('b', 0, 100, 3000), snapshotOf('b', 0, 2000, 50)];
   expect(offers.map((offer) => exemption.offered(offer))).toEqual([100, 3000, 50].map((size) => size + prefixBytes));
