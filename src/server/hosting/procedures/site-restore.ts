@@ -5,9 +5,9 @@
  * The plan reserves the groups before it changes the host key. With the backup's key, the server would otherwise
  * recover a group from the first browser that returns, whose copy may be older than the backup.
  */
+import { invalid } from '../../../arguments.ts';
 import { configurationIn, membersOf } from '../../../core/configuration.ts';
 import { isGzip } from '../../../encoding/gzip.ts';
-import { RaftError } from '../../../errors.ts';
 import { deriveTopic } from '../../../identity/derived-keys.ts';
 import { relationOf } from '../../../identity/group-generation.ts';
 import { type GroupId, hostOf } from '../../../ids.ts';
@@ -37,7 +37,7 @@ export interface AppliedPlan extends PlanOutcome {
 export async function applyPlan(deps: ServerDeps, plan: RestorePlan): Promise<AppliedPlan> {
   const { database, index } = deps;
   await checkKeys(plan.keys).catch((cause: unknown) => {
-    throw new RaftError('INVALID_ARGUMENT', 'a key of the backup is damaged', { cause });
+    throw invalid('a key of the backup is damaged', cause);
   });
   const changesKey = unknownKeyOf(plan.keys.host, await hostKeysOf(database, index)) !== null;
   const deletedAgain = await adoptTombstones(deps, plan.tombstones);
@@ -82,8 +82,8 @@ export async function restoreSentGroup(deps: ServerDeps, id: GroupId, files: Gro
   const backup = await openSentStore(id, files);
   if (index.tombstones.has(id)) return { outcome: 'deleted', missing: [] };
   const entry = await index.entry(id);
-  if (entry === null || index.formerKeys.next !== null) throw refusal('the restore has not begun: run it again');
-  if (!(await hasSecret(entry, id, manifest))) throw refusal('the Worker hosts this group id with a different secret');
+  if (entry === null || index.formerKeys.next !== null) throw invalid('the restore has not begun: run it again');
+  if (!(await hasSecret(entry, id, manifest))) throw invalid('the Worker hosts this group id with a different secret');
   const content = { manifest, newest: backup, problems: [] };
   const outcome = (await keepRivalCopy(deps, id, backup))
     ? 'present'
@@ -96,14 +96,12 @@ export async function restoreSentGroup(deps: ServerDeps, id: GroupId, files: Gro
   return { outcome, missing };
 }
 
-const refusal = (reason: string): RaftError => new RaftError('INVALID_ARGUMENT', reason);
-
 async function openSentStore(id: GroupId, { manifest, store }: GroupFiles): Promise<OpenedBackup> {
   // The limit on the request must also bound the memory.
-  if (isGzip(await bytesOf(store, 0, lengthBytes))) throw refusal('the file is compressed');
+  if (isGzip(await bytesOf(store, 0, lengthBytes))) throw invalid('the file is compressed');
   const file = await BackupFile.open(store);
   const { record } = file;
-  if (record.group !== id || record.access !== manifest.access) throw refusal('the file belongs to another group');
+  if (record.group !== id || record.access !== manifest.access) throw invalid('the file belongs to another group');
   return { ...(await readFile(file)), record };
 }
 
