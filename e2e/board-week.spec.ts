@@ -437,7 +437,7 @@ for (const isHosted of [false, true]) {
   }) => {
     if (isHosted) site.applyDiffs(site.readmeSection(/host/));
     await site.deploy();
-    await expectWorkerRoutes(site.address);
+    await expectWorkerRoutes(site.address, isHosted);
     const group = await cluster<0, unknown, unknown, unknown>({
       members: 0,
       isolation: 'browser',

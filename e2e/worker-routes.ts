@@ -8,7 +8,8 @@ import { expect } from './fixtures.ts';
 const forwardedNavigation = { accept: 'text/html,*/*;q=0.8', 'sec-fetch-mode': 'same-origin' };
 const script = { accept: '*/*', 'sec-fetch-mode': 'cors', 'sec-fetch-dest': 'script' };
 
-export async function expectWorkerRoutes(address: string): Promise<void> {
+/** @param hasOperator whether the site has a hosting Worker with an operator's token */
+export async function expectWorkerRoutes(address: string, hasOperator = false): Promise<void> {
   // `fetch` would replace `Sec-Fetch-Mode`.
   async function request(path: string, headers: Record<string, string>): Promise<string> {
     const [response] = (await once(get(new URL(path, address), { headers }), 'response')) as [IncomingMessage];
@@ -17,5 +18,5 @@ export async function expectWorkerRoutes(address: string): Promise<void> {
   expect(await request('/boards/7', forwardedNavigation)).toMatch(/^200 <!doctype html>/);
   expect(await request('/assets/missing.js', script)).toBe('404 not found\n');
   expect(await request('/ice-servers', forwardedNavigation)).toMatch(/^200 \[/);
-  expect(await request('/signaling/groups', forwardedNavigation)).toMatch(/^404 /);
+  expect(await request('/signaling/groups', forwardedNavigation)).toMatch(hasOperator ? /^401 / : /^404 /);
 }
