@@ -105,10 +105,12 @@ const modules: Readonly<Record<string, string>> = {
         return { state: { ...state, title }, result: null };
       },
     });
-    export const options = { machine, signaling: '/signaling', iceServers: [], outbox: true };`,
+    export const options = { machine, signaling: '/signaling', iceServers: [], outbox: true };
+    export const withRoles = defineMachine({ name: 'roles', initial: 0, may: 'editor', apply: (state) => ({ state }) });`,
   'main.tsx': `
     import './capture.ts';
-    import { useConnection, useGroup } from 'flotilla/react';
+    import { createGroup } from 'flotilla';
+    import { GroupProvider, useConnection, useGroup, useOpenGroup } from 'flotilla/react';
     import { createRoot } from 'react-dom/client';
     import { BrowserRouter, Route, Routes } from 'react-router';
     import { App } from './App.tsx';
@@ -116,9 +118,12 @@ const modules: Readonly<Record<string, string>> = {
     import { CardWarning } from './CardWarning.tsx';
     import { Notes } from './Notes.tsx';
     import { DraftTitle, LiveTitle } from './LiveTitle.tsx';
+    import { LinkDevice } from './LinkDevice.tsx';
     import { LoadingBar } from './LoadingBar.tsx';
     import { MemberCount } from './MemberCount.tsx';
+    import { withRoles } from './options.js';
     import { SaveStatus } from './SaveStatus.tsx';
+    import { ShareWithRoles } from './ShareWithRoles.tsx';
     import { UnsavedChanges } from './UnsavedChanges.tsx';
 
     function Snippets() {
@@ -131,10 +136,19 @@ const modules: Readonly<Record<string, string>> = {
         <LiveTitle /><DraftTitle /><MemberCount /><SaveStatus /><Notes />
       </>;
     }
+    function Roles() {
+      const { group } = useOpenGroup(createGroup, { machine: withRoles });
+      if (!group) return null;
+      const revoke = () => group.invites.revoke(group.invites.list.find(({ role }) => role === 'editor').id);
+      return <GroupProvider group={group}>
+        <ShareWithRoles /><LinkDevice /><button onClick={revoke}>Revoke</button>
+      </GroupProvider>;
+    }
     createRoot(document.querySelector('#root')).render(
       <BrowserRouter><main><Routes>
         <Route path="/" element={<NewBoard />} />
         <Route path="/counter" element={<App />} />
+        <Route path="/roles" element={<Roles />} />
         <Route path="/boards/:id" element={<Board />}><Route index element={<Snippets />} /></Route>
       </Routes></main></BrowserRouter>);`,
 };
@@ -194,6 +208,16 @@ test("the guides' React snippets work with React Compiler @long", async ({ clust
     await button(second, 'start a new counter').click();
     await button(second, '0').click();
     await expect(button(second, '1')).toBeVisible();
+
+    await second.goto(`${site.url}roles`);
+    const shareLink = second.getByLabel('Share link');
+    const revoked = await shareLink.inputValue();
+    await button(second, 'Revoke').click();
+    await expect(shareLink).toBeHidden();
+    await button(second, 'Create a link').click();
+    expect(await shareLink.inputValue()).not.toBe(revoked);
+    await button(second, 'Open on my other device').click();
+    await expect(second.getByLabel('Link for my other device')).toHaveValue(/#flotilla=/);
   } finally {
     await site.close();
   }
