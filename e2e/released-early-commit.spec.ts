@@ -37,11 +37,14 @@ for (const release of releases) {
     cluster,
     lists,
   }) => {
-    const { join } = await mixedCluster({ cluster, lists });
+    const { group, join } = await mixedCluster({ cluster, lists });
     const old = await join(release);
-    const voters = [await join({}), await join({})];
+    const voters = [await join({}), await join({})] as const;
     const guest = await join({ guest: true });
     for (const voter of voters) await old.promote(voter);
+    // A leader makes no offer if an acknowledgement arrives before its own write ends, as it can without latency.
+    await group.slow(...voters, 100);
+    for (const voter of voters) await group.slow(old, voter, 100);
     await writeAndRead(old, ...voters, guest);
     expect((await earlyCommitsOf(...voters, guest)).offers > 0).toBe(makesOffers(release));
 
