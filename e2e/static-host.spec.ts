@@ -10,7 +10,9 @@ async function openDevice(browser: Browser): Promise<Page> {
   const page = await browser.newPage({ serviceWorkers: 'block' });
   await page.context().route(`${site}**`, async (route) => {
     const url = route.request().url();
-    await route.fulfill({ response: await route.fetch({ url: url.replace(site, process.env.DEMO_SITE ?? '') }) });
+    // Unlike a browser, Playwright does not by default repeat a request on an idle connection that the server closes.
+    const response = await route.fetch({ url: url.replace(site, process.env.DEMO_SITE ?? ''), maxRetries: 3 });
+    await route.fulfill({ response });
   });
   return page;
 }
