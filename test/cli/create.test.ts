@@ -42,6 +42,8 @@ beforeEach(() => {
   write('library/examples/board/src/main.ts');
   for (const folder of ['work', 'temporary']) mkdirSync(at(folder));
   for (const name of ['TMPDIR', 'TEMP']) vi.stubEnv(name, at('temporary'));
+  // Since Node 22, npm keeps its own compiled code in the temporary folder.
+  vi.stubEnv('NODE_DISABLE_COMPILE_CACHE', '1');
 });
 
 afterEach(() => {
@@ -63,7 +65,6 @@ const projectFiles = ['.gitignore', 'README.md', 'package.json', 'src', 'vendor'
 test("creates missing parents, runs none of the library's scripts, and ignores the user's settings for packing", async () => {
   vi.stubEnv('npm_config_dry_run', 'true');
   vi.stubEnv('npm_config_pack_destination', at('work'));
-  vi.stubEnv('NODE_DISABLE_COMPILE_CACHE', '1');
   expect(await create('work/new parent/My Board')).toEqual(['npm install', 'npm run dev', 'npm test']);
   expect(list('work')).toEqual(['new parent']);
   expect(list('work/new parent/My Board')).toEqual(projectFiles);
