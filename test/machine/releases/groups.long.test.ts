@@ -114,6 +114,14 @@ describe('C27 a tab that has the release writes beside a halted tab of its brows
     expect(await first.propose('y')).toBe('b:y');
   });
 
+  test('a release that has not adopted the machine', async () => {
+    const { cluster, first, second } = await open({ machine: plain('0'), members: 2, tabs: 2 });
+    await first.propose('x');
+    await deploy(cluster, second, root);
+    await expectHalt(second);
+    expect(await first.propose('y')).toBe('0:y');
+  });
+
   test('two halted tabs stop passing the lock, and the browser keeps its vote', async () => {
     const { cluster, first, second } = await open({ machine: b, members: 4, tabs: 2 });
     const [, , third = expect.fail(), fourth = expect.fail()] = cluster.members;
