@@ -137,6 +137,63 @@ describe('C27 a tab that has the release writes beside a halted tab of its brows
   });
 });
 
+describe('C27 a newer tab gets the store back each time that an outdated tab has preempted it', () => {
+  /** Freezes a tab for long enough to lose the lock, but not its links. */
+  async function preempt(cluster: Cluster, page: Page): Promise<void> {
+    const primaries = cluster.members.filter((tab) => isPrimary(tab)).length;
+    const frozen = await page.freeze();
+    await cluster.advance(4000);
+    expect(cluster.members.filter((tab) => isPrimary(tab)).length).toBe(primaries + 1);
+    await frozen.undo();
+  }
+  const isPrimary = ({ group }: Page): boolean => group.members.list.some(({ id }) => id === group.memberId);
+  const handwritten = plain('0');
+  const { root, a } = fork();
+
+  describe.each(someOf([3, 2]))('of %i tabs', (tabs) => {
+    test.each([
+      ['a handwritten version', handwritten, plain('a', { version: 2, previous: handwritten })],
+      ['a release that has adopted the machine', handwritten, release('a', 1001, [handwritten])],
+      ['a later release', root, a],
+    ])('after the upgrade to %s', async (_, older, newer) => {
+      const { cluster, first, second } = await open({ machine: older, members: tabs, tabs });
+      await first.propose('x');
+      await deploy(cluster, second, newer);
+      await expectHalt(first);
+      for (let i = 0; i < 4; i++) {
+        await preempt(cluster, second);
+        expect(await second.propose(`${i}`)).toBe(`a:${i}`);
+      }
+    });
+  });
+
+  test('when other browsers upgrade the group later', async () => {
+    const machine = release('a', 1001, [handwritten]);
+    const { cluster, first, second } = await open({ machine: handwritten, members: 6, tabs: 2 });
+    const other = cluster.members.at(-1) ?? expect.fail();
+    await first.propose('x');
+    for (const page of cluster.members.slice(1)) await page.reload({ machine });
+    await cluster.advance(10_000);
+    await preempt(cluster, second);
+    await cluster.advance(10_000);
+    await cluster.wait(other.group.upgrade());
+    await cluster.advance(1000);
+    expect([isPrimary(second), await second.propose('y')]).toEqual([true, 'a:y']);
+  });
+
+  test.each([1, 2000])('before the upgrade from the handwritten version %i', async (version) => {
+    const previous = plain('0', { version });
+    const { cluster, first, second } = await open({ machine: previous, members: 2, tabs: 2 });
+    await first.propose('x');
+    await second.reload({ machine: plain('a', { version: version + 1, previous }) });
+    await cluster.advance(10_000);
+    await preempt(cluster, second);
+    expect(isHalted(first)).toBe(false);
+    await cluster.wait(second.group.upgrade());
+    expect(await second.propose('y')).toBe('a:y');
+  });
+});
+
 test('C21 a halted voter of the same number gives no snapshot or digest, and does not stop the group', async () => {
   const { a, b } = fork();
   const snapshots = { threshold: 4, trailingEntries: 0 };

@@ -63,7 +63,7 @@ const mutants: readonly Omit<ServerMutant, 'focus'>[] = [
     name: 'halted-tab-keeps-lock',
     bug: 'a halted primary tab blocks a tab that has the release',
     breaks: ['liveness'],
-    edits: [{ file: 'src/features/tabs/tab-failover.ts', right: 'tabs.length > 0', wrong: 'false' }],
+    edits: [{ file: 'src/features/tabs/tab-failover.ts', right: 'candidates.length > 0', wrong: 'false' }],
   },
 ];
 
