@@ -52,9 +52,9 @@ test.each([networkScenarios, accessScenarios].flatMap((table) => someOf(Object.k
   expectNoViolation(scenario, [1, 2, 3]),
 );
 
-// These seeds have accounts: on a directory, on several processes, and with hibernation.
+// These seeds have accounts: with hibernation, on a directory, and on several processes.
 test.each(Object.keys(namespaceScenarios))('%s', slow, (scenario) =>
-  expectNoViolation(scenario, [4_100_000_000, 4_200_000_004, 4_250_000_000]),
+  expectNoViolation(scenario, [4_250_000_000, 4_100_000_000, 4_200_000_004]),
 );
 
 test.each(Object.keys(overloadScenarios))('H12 H13 overload: %s', slow, (scenario) =>

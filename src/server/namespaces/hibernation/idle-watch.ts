@@ -29,7 +29,8 @@ const responseMs = 500;
  * - Active: its groups are not settled or are comparing their states, something other than a page holds it, or it has
  *   changed or been used within `afterMs`. No page is asked.
  * - Quiet: the pages are polled. While some withhold their consent, only those are asked again, and then all.
- * - Idle: the namespace is still quiet, and every connected page has consented in the same poll. `idle` is called.
+ * - Idle: the namespace is still quiet, every connected page has consented in the same poll, and none is bringing an
+ *   expired group back. `idle` is called.
  *
  * A change of the `settledState` discards the poll, so a consent counts only for the state in which it was requested.
  */
@@ -90,6 +91,8 @@ export class IdleWatch<Socket> {
     if (poll?.awaited.delete(page) !== true || poll.awaited.size > 0) return;
     const pages = this.#init.pages();
     if (!this.#isQuiet(pages)) return;
+    // O2: the wait for a browser with an expired group is not stored, and hibernation would stop its registration.
+    if (this.#init.server.core.deps.expired.isReturning()) return;
     if (pages.some((each) => !poll.asked.has(each))) this.#ask(pages);
     else this.#init.idle();
   }
