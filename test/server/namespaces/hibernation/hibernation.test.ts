@@ -24,6 +24,7 @@ const settled = {
   connected: true,
   isRunning: true,
   isHeld: false,
+  isReturning: false,
   usedAt: 0,
   readiness: { status: 'ok' } as object,
 };
@@ -36,8 +37,9 @@ function serverWith(facts: Facts): NamespaceServer {
   const member = { id: 'server', components, status };
   const host = { replicaOf: () => (facts.isRunning ? { member } : null) };
   const connections = { shareDisconnects: () => undefined };
+  const expired = { isReturning: () => facts.isReturning };
   return {
-    core: { groups: [{ id: 'group' }], readiness: () => facts.readiness, deps: { host, connections } },
+    core: { groups: [{ id: 'group' }], readiness: () => facts.readiness, deps: { host, connections, expired } },
     isHeldOnlyBy: () => !facts.isHeld,
     whenClosed: () => undefined,
     get usedAt() {
@@ -104,6 +106,14 @@ test.each<[string, Partial<Facts>]>([
   const { facts, consent } = start();
   Object.assign(facts, change);
   expect(consent('a', 'b')).toBe(false);
+});
+
+test('Z2 O2 a namespace stays open while it waits for a browser with its expired group, and no longer', () => {
+  const { clock, facts, consent } = start({ isReturning: true });
+  expect(consent('a', 'b')).toBe(false);
+  facts.isReturning = false;
+  clock.pass(afterMs);
+  expect(consent('a', 'b')).toBe(true);
 });
 
 test('Z2 a command during the poll cancels it, even if it is already replicated', () => {
