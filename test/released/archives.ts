@@ -4,7 +4,16 @@ import { dirname, join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { decode } from '@msgpack/msgpack';
 
-export const releases = ['9e36701', '3c4d2b2', 'c185246a', 'e52f9690', 'b5a8a54a', '29316d1d', 'fece9267'] as const;
+export const releases = [
+  '9e36701',
+  '3c4d2b2',
+  'c185246a',
+  'e52f9690',
+  'b5a8a54a',
+  '29316d1d',
+  'fece9267',
+  'f9bebdbc',
+] as const;
 export type Release = (typeof releases)[number];
 
 /** Whether a leader of this release makes commit offers (R28), which came with wire format 1.10. */

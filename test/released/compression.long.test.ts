@@ -76,6 +76,8 @@ test.each([
   ['29316d1d', 'today'],
   ['today', 'fece9267'],
   ['fece9267', 'today'],
+  ['today', 'f9bebdbc'],
+  ['f9bebdbc', 'today'],
 ] as const)('a leader of %s and a follower of %s exchange compressed batches', async (first, second) => {
   const tabs = new Tabs();
   const ofLeader = builds[first];

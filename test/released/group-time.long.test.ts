@@ -41,6 +41,8 @@ test.each([
   ['29316d1d', 'today'],
   ['today', 'fece9267'],
   ['fece9267', 'today'],
+  ['today', 'f9bebdbc'],
+  ['f9bebdbc', 'today'],
 ] as const)('a leader of %s continues the time that a follower of %s has measured', async (ofLeader, ofFollower) => {
   const tabs = new Tabs();
   const options = { autopilot: false };

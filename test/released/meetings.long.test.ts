@@ -89,6 +89,8 @@ test.each([
   ['29316d1d', 'today'],
   ['today', 'fece9267'],
   ['fece9267', 'today'],
+  ['today', 'f9bebdbc'],
+  ['f9bebdbc', 'today'],
 ] as const)('V15 a leader of %s gives no vote to a guest of %s', async (ofLeader, ofOthers) => {
   const tabs = new Tabs();
   const host = openHost(tabs, 0, builds[ofLeader]);
