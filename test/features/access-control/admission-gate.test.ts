@@ -588,3 +588,13 @@ test.each([true, false])('a denied account asks again only if it has stored data
   clock.pass(2000);
   expect(await isRetried).toBe(hasData);
 });
+
+test('a browser with a log that has never admitted it answers a denial with its invite', async () => {
+  const { table, member, inside } = withOwner();
+  const { door, links } = side(guest, member, { hasPeople: true, invite: () => inviteKeys(group, key) });
+  const denial = (await inside.door.check(links, await door.createToken())) ?? expect.fail();
+  expect(await side(guest, member, { hasPeople: true }).door.retriesAfter(denial)).toBe(false);
+  expect(await door.retriesAfter(denial)).toBe(true);
+  expect(await inside.door.check(links, await door.createToken())).toBeNull();
+  expect(table.authorOf(guest.id)?.role).toBe('editor');
+});
