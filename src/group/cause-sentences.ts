@@ -66,6 +66,9 @@ const dueObstacles = {
   'needs-owner': 'an owner to open this page',
 };
 
+/** The sentence for `electing` while a halted leader has no successor. */
+export const haltedVoters = 'waiting for another device to update the app: reload this page there to continue';
+
 const connecting = {
   server: 'connecting to the server',
   peers: 'connecting to the others',

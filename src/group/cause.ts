@@ -65,7 +65,7 @@ export type Cause =
    * If `needed` exceeds `missing.length`, too few of the voters that this tab knows are left: see `group.recover`.
    */
   | { readonly kind: 'no-quorum'; readonly missing: readonly AbsentMember[]; readonly needed: number }
-  /** A majority of the voters is connected, and is electing a leader. */
+  /** A majority of the voters is connected, and is electing a leader, or needs a member that has not halted. */
   | { readonly kind: 'electing' }
   /**
    * The group has a quorum, but `minDurableCopies` requires `required` disks, and only `available` are connected to the

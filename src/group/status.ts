@@ -11,7 +11,7 @@ import { isLogOnly } from '../machine/log-command.ts';
 import type { MemberStatus } from '../member/member-status.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';
 import type { SignalingStatus } from '../transport/transport.ts';
-import { describeCause } from './cause-sentences.ts';
+import { describeCause, haltedVoters } from './cause-sentences.ts';
 import type { Cause, Connectivity } from './cause.ts';
 import { browserCause, type CauseReplica, clockCause, connectionCause, groupCause } from './find-cause.ts';
 import type { GroupFacts } from './group-facts.ts';
@@ -144,7 +144,7 @@ interface StatusInputs
 }
 
 export function groupStatus(
-  replica: CauseReplica & SomeReplica<'status'>,
+  replica: CauseReplica & SomeReplica<'status' | 'isLeaderHalted'>,
   {
     storage,
     quorum,
@@ -185,13 +185,15 @@ export function groupStatus(
   const absent = new Set(seen.absent.map(({ id }) => id));
   const missing = others.filter(({ id }) => absent.has(id));
   const missingVoters = idsOf(missing.filter(({ kind }) => kind === 'voter'));
+  const awaitsSuccessor = cause?.kind === 'electing' && replica.member.isLeaderHalted;
+  const sentence = awaitsSuccessor ? haltedVoters : cause ? describeCause(cause, now) : null;
   const status: GroupStatus = {
     version,
     ...facts,
     link: { connected: idsOf(others.filter(({ connected }) => connected)), missing: idsOf(missing) },
     quorum: { ...quorum, missing: missingVoters },
     ...(cause && { cause }),
-    noLeader: cause?.kind === 'not-hosted' ? (serverProblem ?? null) : cause ? describeCause(cause, now) : null,
+    noLeader: cause?.kind === 'not-hosted' ? (serverProblem ?? null) : sentence,
     conflicts,
     ...(unusedInvite && { unusedInvite }),
     ...(server && { server: serverStatus(server, server.isHosted && canServerContinueAlone(member)) }),

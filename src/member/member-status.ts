@@ -95,7 +95,10 @@ export interface StatusSources {
   readonly due: Pick<DueStatus, 'error'>;
   readonly replayCheck: Pick<ReplayCheck, 'difference'> | null;
   readonly peers: PeerReports;
-  readonly peerServices: { readonly autopilot: Pick<Autopilot, 'status'> };
+  readonly peerServices: {
+    readonly autopilot: Pick<Autopilot, 'status'>;
+    readonly haltNotices: { readonly isLeaderHalted: boolean };
+  };
   readonly proposals: Pick<Proposals<unknown>, 'pending'>;
   readonly snapshots: Pick<Snapshots, 'loading' | 'download' | 'error' | 'damage'>;
 }
@@ -112,9 +115,9 @@ export function statusFields(sources: StatusSources, stopped: RaftError | null):
   const { id, raft, storage, machine, applier, versions, peers, peerServices, proposals, snapshots } = sources;
   return {
     id,
-    role: raft.role,
+    role: raft.isCaretaker ? 'follower' : raft.role,
     term: raft.term,
-    leader: raft.contact?.leader ?? null,
+    leader: workingLeader(sources),
     commit: raft.commit,
     applied: raft.appliedIndex,
     durable: raft.durableIndex,
@@ -154,8 +157,23 @@ export function memberStatus(sources: StatusSources, stopped: RaftError | null):
     ...(versionProblem !== undefined && { versionProblem }),
     ...(dueError !== undefined && { dueError }),
     ...(replayDifference !== undefined && { replayDifference }),
-    members: sources.peers.list(),
+    members: withoutHaltedLeader(sources),
   };
+}
+
+/** Returns the leader that applications see. A halted one accepts no commands, so it is none (C31). @internal */
+export function workingLeader({ raft, peerServices }: Pick<StatusSources, 'raft' | 'peerServices'>): NodeId | null {
+  return peerServices.haltNotices.isLeaderHalted ? null : (raft.contact?.leader ?? null);
+}
+
+/** Returns the status of every member, with each report as its sender's own status shows it. */
+function withoutHaltedLeader({ raft, peers, peerServices }: StatusSources): PeerStatus[] {
+  const haltedLeader = peerServices.haltNotices.isLeaderHalted ? raft.contact?.leader : undefined;
+  return peers.list().map((member) => {
+    const { report } = member;
+    if (!report?.leader || (report.leader !== haltedLeader && !peers.hasHalted(report.leader))) return member;
+    return { ...member, report: { ...report, role: 'follower', leader: null } };
+  });
 }
 
 /** A checksum of the state, for comparing members. Returned by `Group.digest`. */

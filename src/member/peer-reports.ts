@@ -58,6 +58,8 @@ interface LinkedPeer {
   readonly minor: number;
   readonly isGuest: boolean;
   readonly asksForOffers: boolean;
+  /** Whether the peer has announced a halt (C31). */
+  hasHalted: boolean;
   /** The last report that we sent to the peer over this link; null if a new one must be sent. */
   lastReport: MemberReport | null;
   /** The period in which that report was sent. */
@@ -129,7 +131,7 @@ export class PeerReports implements LinkedPeers {
   connected(peer: NodeId, machineVersion: number, minor: number = wireMinor, declared: PeerDeclarations = {}): void {
     const isGuest = declared.isGuest === true;
     const asksForOffers = declared.asksForOffers === true && supports({ minor }, 'commitOffers');
-    this.#linked.set(peer, { machineVersion, minor, isGuest, asksForOffers, lastReport: null });
+    this.#linked.set(peer, { machineVersion, minor, isGuest, asksForOffers, hasHalted: false, lastReport: null });
     this.#left.delete(peer);
     this.changes++;
   }
@@ -250,9 +252,22 @@ export class PeerReports implements LinkedPeers {
     return this.#init.page().isHidden;
   }
 
-  /** Returns whether `id` is connected with an older machine version than the group runs, and therefore halts. */
+  /** Records that a connected peer has announced its halt. */
+  halted(peer: NodeId): void {
+    const linked = this.#linked.get(peer);
+    if (linked?.hasHalted !== false) return;
+    linked.hasHalted = true;
+    this.changes++;
+  }
+
+  /** Returns whether `id` is known to have halted. False for a disconnected peer, or one of a release before 0.9. */
+  hasHalted(id: NodeId): boolean {
+    return id === this.#init.id ? this.#init.raft.isCaretaker : this.#linked.get(id)?.hasHalted === true;
+  }
+
+  /** Returns whether `id` has halted, or will, because it has an older machine version than the group runs. */
   isOutdated(id: NodeId): boolean {
-    return (this.machineVersionOf(id) ?? Infinity) < (this.#init.machine.version ?? 0);
+    return this.hasHalted(id) || (this.machineVersionOf(id) ?? Infinity) < (this.#init.machine.version ?? 0);
   }
 
   /** The `versionLimit` that the leader last reported; 0 without a leader, or before its first report. */

@@ -309,6 +309,15 @@ export interface JobOffer extends Route {
   readonly returnedTurn: number;
 }
 
+/** Announces that the sender, or a leader, has halted (C31). */
+export interface Halted extends Route {
+  readonly kind: 'Halted';
+  /** Whether the sender itself has halted. */
+  readonly isHalted: boolean;
+  /** The term of the sender's leader, if that has halted; otherwise null. */
+  readonly haltedTerm: Term | null;
+}
+
 /** Why commands wait although the group has a quorum. `member/stall-watch.ts` has a sentence for each. */
 export type StallCause = 'server-full' | 'server-storage' | 'storage' | 'replication' | 'removed-voter';
 
@@ -350,6 +359,7 @@ export type MemberMessage =
   | RunJobs
   | JobOffer
   | Stalled
+  | Halted
   | Copies;
 
 /** The maximum size of a presence value after MessagePack encoding, in bytes. */

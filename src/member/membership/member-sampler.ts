@@ -79,7 +79,8 @@ export class MemberSampler {
     const votes = isVoter(configuration, id);
     const hasResigned = this.#resignations.has(id);
     const isGuest = peers.isGuest(id);
-    const isWriter = !configuration.readers.includes(id) && policy.membership.mayVote(id);
+    // A halted leader's roles are stale, so only its configuration counts.
+    const isWriter = !configuration.readers.includes(id) && (raft.isCaretaker || policy.membership.mayVote(id));
     const lastActiveAt = id === own || progress?.recentlyActive === true ? now : (before?.lastActiveAt ?? now);
     const kind = this.#kindOf(id, now - lastActiveAt);
     // M13: a new member counts as active. Likewise, a new leader gives an offline voter its full grace period. An

@@ -275,6 +275,7 @@ export const groupFrames: FrameFormats<GroupMessage> = {
   RunJobs: { number: 29, properties: { ...header, turn: integerFrom(1) } },
   JobOffer: { number: 48, properties: { ...header, hasJobs: boolean, returnedTurn: integer } },
   Stalled: { number: 30, properties: { ...route, cause: oneOf(stallCauses) } },
+  Halted: { number: 58, properties: { ...route, isHalted: boolean, haltedTerm: integerOrNull } },
   Copies: { number: 31, properties: { ...route, index: integer, available: integerOrNull } },
   Presence: { number: 24, properties: { ...route, ...presence } },
   PresenceRoute: { number: 44, properties: { tab: nodeId, step: oneOf(routeSteps) } },

@@ -136,6 +136,7 @@ export const groupSamples: { readonly [K in GroupMessage['kind']]: Extract<Group
   GroupDigest: { kind: 'GroupDigest', from, to, index: 1024, form: 2, digest: 0xdead_beef },
   RunJobs: { kind: 'RunJobs', from, to, term: 7, turn: 2 },
   JobOffer: { kind: 'JobOffer', from, to, term: 7, hasJobs: false, returnedTurn: 2 },
+  Halted: { kind: 'Halted', from, to, isHalted: true, haltedTerm: 3 },
   Stalled: { kind: 'Stalled', from, to, cause: 'server-full' },
   MeasuredTime: { kind: 'MeasuredTime', from, to, index: 7, lastTime: 1_800_000_000_000, elapsedMs: 15_000 },
   GroupTime: { kind: 'GroupTime', from, to, term: 2, lastTime: 1_800_000_000_000, elapsedMs: 15_000 },
