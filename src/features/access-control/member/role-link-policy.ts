@@ -2,7 +2,7 @@
  * Applies users' roles to a member's links: who may connect, and what readers, demoted users and removed browsers may
  * send and receive (P16, P17).
  */
-import { isVoter } from '../../../core/configuration.ts';
+import { isVoter, membersOf } from '../../../core/configuration.ts';
 import type { Index, NodeId } from '../../../core/types.ts';
 import type { AccessKind } from '../../../identity/derived-keys.ts';
 import { haveSameHost, type HostId, hostOf } from '../../../ids.ts';
@@ -50,7 +50,16 @@ export class RoleLinkPolicy implements LinkPolicy {
   }
 
   accessOf(member: NodeId): AccessKind | undefined {
-    return accessByRole(this.#table, hostOf(member)) ?? undefined;
+    return this.#accessWhileHalted(member) ?? accessByRole(this.#table, hostOf(member)) ?? undefined;
+  }
+
+  /** Returns a browser's access by the configuration, if this member has halted, so that its table is stale (C29). */
+  #accessWhileHalted(member: NodeId): AccessKind | undefined {
+    const { isCaretaker, configuration } = this.#context.raft;
+    if (!isCaretaker || !this.#table.isEnabled) return undefined;
+    const ofBrowser = membersOf(configuration).filter((id) => haveSameHost(id, member));
+    if (ofBrowser.length === 0) return undefined;
+    return ofBrowser.some((id) => configuration.readers.includes(id)) ? 'read-only' : 'full';
   }
 
   excludes(member: NodeId): boolean {
