@@ -8,7 +8,7 @@ import type {
 } from '../../../src/transport/network/connection.ts';
 import type { ConnectionSignal } from '../../../src/transport/signaling/signals.ts';
 import type { Network, Pipe } from './pipes.ts';
-import type { SimProcess } from '../../../toolkit/world/scheduler.ts';
+import type { Computer, SimProcess } from '../../../toolkit/world/scheduler.ts';
 
 const candidate = '\na=candidate:simulated';
 
@@ -16,9 +16,15 @@ export class SimWebRtc {
   readonly network: Network;
   /** A description names a connection by its position here. */
   readonly connections: SimConnection[] = [];
+  /** Pairs of computers between which all packets are lost. */
+  readonly cuts: Set<readonly [Computer, Computer]> = new Set();
 
   constructor(network: Network) {
     this.network = network;
+  }
+
+  isCut(one: Computer, other: Computer): boolean {
+    return one !== other && [...this.cuts].some((pair) => pair.includes(one) && pair.includes(other));
   }
 
   connectIn(process: SimProcess): Connect {
@@ -34,6 +40,8 @@ class SimConnection implements Connection {
   #peer: { readonly end: SimConnection; readonly pipe: Pipe } | null = null;
   #link: CarriedLink | null = null;
   #isOver = false;
+  /** A reliable channel delivers nothing after a message that a cut has lost. */
+  #isCut = false;
 
   constructor(webRtc: SimWebRtc, process: SimProcess, initiator: boolean, listener: ConnectionListener) {
     this.#webRtc = webRtc;
@@ -82,6 +90,8 @@ class SimConnection implements Connection {
   #toPeer(arrive: (end: SimConnection) => void): void {
     const peer = this.#peer;
     if (peer === null || this.#process.computer.blocksWebRtc || peer.end.#process.computer.blocksWebRtc) return;
+    this.#isCut ||= this.#webRtc.isCut(this.#process.computer, peer.end.#process.computer);
+    if (this.#isCut) return;
     peer.pipe.send(() => {
       if (!peer.end.#isOver) arrive(peer.end);
     });
