@@ -12,7 +12,12 @@ const expectedCodes: readonly RaftErrorCode[] = [
   ...(['VERSION_NOT_IN_FORCE', 'COMMAND_OUTDATED', 'REJECTED', 'NOT_ALLOWED'] as const),
 ];
 
+/** The errors of a browser without access. */
+export const refusals: readonly RaftErrorCode[] = ['REMOVED', 'INVITE_ENDED', 'READ_ONLY'];
+
 export class Ledger {
+  /** The names of the browsers that the group may refuse: an owner has tried to remove them, or revoked their link. */
+  readonly outsiders: Set<string> = new Set();
   readonly #report: Report;
   /** By the id of the command. Null while its outcome is unknown. */
   readonly #outcomes = new Map<number, Receipt | 'not-done' | null>();
@@ -25,8 +30,10 @@ export class Ledger {
   failed(caller: string, call: string, error: unknown): RaftError {
     if (!(error instanceof RaftError)) throw error;
     const line = `${caller}: ${call} fails with ${error.code}: ${error.message}`;
-    if (expectedCodes.includes(error.code)) this.#report.tell(line);
-    else this.#report.fail('crash', line);
+    const [browser = ''] = caller.split('/');
+    const isRefusal = refusals.includes(error.code);
+    if (isRefusal ? this.outsiders.has(browser) : expectedCodes.includes(error.code)) this.#report.tell(line);
+    else this.#report.fail(isRefusal ? 'rights' : 'crash', line);
     return error;
   }
 

@@ -1,5 +1,6 @@
 /** What the developers, the users and their machines do in the plan `releases`. */
 import type { SimServer } from '../server.ts';
+import { removeUser, revokeLinks } from './access.ts';
 import type { Build } from './project.ts';
 import type { Team } from './team.ts';
 import type { Visit } from './visit.ts';
@@ -11,7 +12,7 @@ export interface ReleaseStep {
   readonly take: (team: Team) => Promise<boolean> | boolean;
 }
 
-const maxBrowsers = 4;
+const maxUsers = 4;
 const maxTabs = 2;
 
 /** Deploys a build, unless `choose` finds none. Some pages load it at once. */
@@ -21,7 +22,7 @@ function deploying(choose: (team: Team) => Build | undefined): ReleaseStep['take
     if (build === undefined) return false;
     await team.deploy(build);
     const share = team.dice.pick([0, 0.5, 1]);
-    for (const visit of [...team.visits]) if (team.dice.chance(share)) reload(visit, team);
+    for (const visit of [...team.visits]) if (team.dice.chance(share)) team.reload(visit);
     return true;
   };
 }
@@ -39,11 +40,6 @@ function merge({ project, deployed, dice }: Team): Build | undefined {
   return other && project.release(dice.chance(0.5) ? [deployed, other] : [other, deployed]);
 }
 
-function reload(visit: Visit, team: Team): void {
-  visit.close('leaves');
-  team.load(visit.browser);
-}
-
 function withVisit(action: (visit: Visit, team: Team) => void, needsGroup = false): ReleaseStep['take'] {
   return (team) => {
     const visit = team.dice.pick([...team.visits].filter(({ group }) => group !== null || !needsGroup));
@@ -55,8 +51,8 @@ function withVisit(action: (visit: Visit, team: Team) => void, needsGroup = fals
 /** @param choose returns the build that the tab loads */
 function opening(choose: (team: Team) => Build | undefined): ReleaseStep['take'] {
   return async (team) => {
-    const { dice, browsers } = team;
-    const isNew = browsers.length < maxBrowsers && dice.chance(0.5);
+    const { dice, browsers, users, accessChange } = team;
+    const isNew = users.length < maxUsers && accessChange === null && dice.chance(0.5);
     const known = dice.pick(browsers.filter((browser) => team.visitsOf(browser).length < maxTabs));
     const browser = isNew ? await team.newBrowser() : known;
     if (browser !== undefined) team.load(browser, choose(team));
@@ -72,10 +68,22 @@ function goOffline(visit: Visit, { dice, scheduler, report }: Team): void {
   if (visit.group !== null) void visit.write(Infinity);
 }
 
-function freeze({ name, tab }: Visit, { dice, report }: Team): void {
-  const durationMs = dice.duration(500, 15_000);
-  report.tell(`${name} freezes for ${durationMs} ms`);
-  tab.process.stall(durationMs);
+function freeze(visit: Visit, { dice }: Team): void {
+  visit.freeze(dice.duration(500, 15_000));
+}
+
+function closeLeader({ leader }: Team): boolean {
+  leader?.close('leaves');
+  return leader !== undefined;
+}
+
+function cutOffFromLeader(team: Team): boolean {
+  const { leader, working, dice } = team;
+  const visit = dice.pick(working.filter(({ browser }) => browser !== leader?.browser));
+  if (leader === undefined || visit === undefined) return false;
+  team.cut(leader.browser, visit.browser);
+  void visit.write(Infinity);
+  return true;
 }
 
 /** Injects a fault into the server, and ends it later. */
@@ -103,11 +111,15 @@ export const releaseSteps: readonly ReleaseStep[] = [
   { name: 'open a tab', weight: 4, take: opening(({ deployed }) => deployed) },
   { name: 'open a cached build', weight: 1.5, take: opening(({ project, dice }) => dice.pick(project.builds)) },
   { name: 'write in a tab', weight: 10, take: withVisit((visit) => void visit.write(Infinity), true) },
-  { name: 'reload a tab', weight: 3, take: withVisit(reload) },
+  { name: 'reload a tab', weight: 3, take: withVisit((visit, team) => void team.reload(visit)) },
   { name: 'close a tab', weight: 1.5, take: withVisit((visit) => visit.close('leaves')) },
   { name: 'crash a tab', weight: 1, take: withVisit((visit) => visit.close('crashes')) },
   { name: 'freeze a tab', weight: 1, take: withVisit(freeze) },
   { name: 'write while offline', weight: 1.5, take: withVisit(goOffline) },
+  { name: 'the leader leaves', weight: 1.5, take: closeLeader },
+  { name: 'cut a link to the leader', weight: 1, take: cutOffFromLeader },
+  { name: 'remove a user', weight: 1.5, take: removeUser },
+  { name: 'revoke the links', weight: 0.7, take: revokeLinks },
   {
     name: 'write in the backend',
     weight: 2,

@@ -1,13 +1,15 @@
 /** One tab that has loaded a build. It asks for an upgrade when it has opened the group, or a little later. */
-import { isVoter } from '../../../src/core/configuration.ts';
+import { isMember, isVoter } from '../../../src/core/configuration.ts';
+import type { Configuration } from '../../../src/core/types.ts';
 import type { RaftError } from '../../../src/errors.ts';
 import type { Host } from '../../../src/host/host.ts';
+import type { ReplicaSwitch } from '../../../src/host/replica-switch.ts';
 import type { Dice } from '../../../toolkit/world/dice.ts';
-import type { Browser } from '../browser.ts';
 import type { Report } from '../report.ts';
 import { type CloseManner, Tab } from '../tab.ts';
-import type { Ledger, ListGroup } from './ledger.ts';
+import { type Ledger, type ListGroup, refusals } from './ledger.ts';
 import type { Build } from './project.ts';
+import type { WatchedBrowser } from './watched-browser.ts';
 
 /** What a visit needs of its team. */
 interface Team {
@@ -15,12 +17,13 @@ interface Team {
   readonly ledger: Ledger;
   readonly dice: Dice;
   readonly visits: Set<Visit>;
+  readonly configuration: Configuration | undefined;
   enter(host: Host, visit: Visit): Promise<ListGroup>;
 }
 
 export class Visit {
   readonly name: string;
-  readonly browser: Browser;
+  readonly browser: WatchedBrowser;
   readonly build: Build;
   readonly tab: Tab;
   /** Null while the group opens, and after that has failed. */
@@ -29,7 +32,7 @@ export class Visit {
   isHalted = false;
   readonly #team: Team;
 
-  constructor(team: Team, browser: Browser, build: Build) {
+  constructor(team: Team, browser: WatchedBrowser, build: Build) {
     this.#team = team;
     this.browser = browser;
     this.build = build;
@@ -64,6 +67,12 @@ export class Visit {
 
   #ended({ code, message }: RaftError): void {
     const { report } = this.#team;
+    if (refusals.includes(code)) {
+      if (!this.isOutsider) report.fail('rights', `${this.name} has access, but stops with ${code}: ${message}`);
+      report.tell(`${this.name} stops with ${code}`);
+      report.count('outsider refused');
+      return;
+    }
     if (code === 'CLOSED' || this.isHalted) return;
     this.isHalted = true;
     if (code !== 'UPGRADE_REQUIRED') report.fail('versions', `${this.name} reports ${code}: ${message}`);
@@ -76,27 +85,63 @@ export class Visit {
     return this.group?.control.replica().member.machineVersion ?? null;
   }
 
-  /** Whether the browser has a vote in the latest configuration that any tab knows. */
+  get #replicas(): ReplicaSwitch | null {
+    const replicas = this.browser.contexts.get(this.tab.process)?.replicas;
+    return replicas === undefined || this.group === null || replicas.isStopped() ? null : replicas;
+  }
+
+  /** The member that has the tab's links, which the page may not see yet. Null unless the group is open. */
+  get member(): ReplicaSwitch['networked']['member'] | null {
+    return this.#replicas?.networked.member ?? null;
+  }
+
+  /** Whether the tab holds the browser's store. */
+  get isPrimary(): boolean {
+    return this.#replicas?.isPrimary() === true;
+  }
+
+  get isOutsider(): boolean {
+    return this.#team.ledger.outsiders.has(this.browser.name);
+  }
+
+  /** Whether a user has the group open here, and it has not halted. */
+  get isWorking(): boolean {
+    return this.member?.halted === null && !this.isHalted && !this.isOutsider;
+  }
+
   get hasVote(): boolean {
-    const known = [...this.#team.visits].flatMap(({ group }) => group?.control.replica().member.configuration ?? []);
-    const [latest] = known.sort((one, other) => other.version - one.version);
+    return this.#isBrowser(isVoter);
+  }
+
+  get isMember(): boolean {
+    return this.#isBrowser(isMember);
+  }
+
+  /** Tests the browser's stored member against the latest configuration. */
+  #isBrowser(test: typeof isVoter): boolean {
+    const { configuration } = this.#team;
     const stored = this.group && this.browser.stores.groups.get(this.group.id);
-    return latest !== undefined && !!stored && isVoter(latest, stored.member);
+    return configuration !== undefined && !!stored && test(configuration, stored.member);
   }
 
   /** Resolves with the command's error, or null. Never settles if the tab ends first. */
   write(timeoutMs: number): Promise<RaftError | null> {
-    return this.#call((group) => this.#team.ledger.write(this.name, group, this.build, timeoutMs));
+    return this.call((group) => this.#team.ledger.write(this.name, group, this.build, timeoutMs));
   }
 
   read(): Promise<void> {
-    return this.#call((group) => this.#team.ledger.read(this.name, group));
+    return this.call((group) => this.#team.ledger.read(this.name, group));
   }
 
-  #call<Result>(action: (group: ListGroup) => Promise<Result>): Promise<Result> {
+  call<Result>(action: (group: ListGroup) => Promise<Result>): Promise<Result> {
     const { group } = this;
     if (group === null) throw new Error(`${this.name} has not opened the group`);
     return this.tab.run(() => action(group));
+  }
+
+  freeze(durationMs: number): void {
+    this.#team.report.tell(`${this.name} freezes for ${durationMs} ms`);
+    this.tab.process.stall(durationMs);
   }
 
   close(manner: CloseManner): void {
@@ -112,7 +157,7 @@ export class Visit {
     const members = member.members.map(
       ({ id, kind, connected }) => `${id.slice(0, 4)} ${kind}${connected ? '' : ' away'}`,
     );
-    const position = `${member.role} ${member.id.slice(0, 4)} at ${member.applied} of ${member.commit}`;
+    const position = `${this.member?.components.raft.role ?? 'stopped'} ${member.id.slice(0, 4)} at ${member.applied} of ${member.commit}`;
     return `${this.name} (${this.build.label}, ${position} with ${members.join(', ')}) sees: ${problem ?? 'no problem'}`;
   }
 }
