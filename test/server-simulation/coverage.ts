@@ -12,6 +12,7 @@ import {
   firstPeopleSeed,
   firstReleaseSeed,
 } from './plan.ts';
+import { situations } from './releases/old-tabs.ts';
 import { releaseSteps } from './releases/steps.ts';
 import type { RunResult } from './report.ts';
 import { accountSteps } from './steps/account-steps.ts';
@@ -156,6 +157,12 @@ const inEveryAdoptionBatch = [
 
 const inEveryReleaseBatch = [
   ...releaseSteps.map(({ name }) => name),
+  ...situations.map(({ name }) => name),
+  'removal',
+  'revocation',
+  'outsider refused',
+  'write of a learner',
+  'status under a halted leader',
   'halt for a missing release',
   'halt for a newer version',
   'write beside a halted tab',

@@ -1,10 +1,13 @@
 /**
  * One run of the plan `releases`. In each round, developers deploy edits, forks and rollbacks while tabs write under
  * faults. The faults then end, and a release that joins all branches is deployed, which must end every halt.
+ * `old-tabs.ts` has a last round of another kind.
  */
 import { votersOf } from '../../../src/core/configuration.ts';
 import { hostOf } from '../../../src/ids.ts';
 import { finishAccessChange } from './access.ts';
+import { watchHalts } from './halt-watch.ts';
+import { playOldTabs } from './old-tabs.ts';
 import { releaseSteps } from './steps.ts';
 import { settleMs, type Team } from './team.ts';
 import type { Visit } from './visit.ts';
@@ -76,6 +79,7 @@ async function deployMerge(team: Team): Promise<void> {
 }
 
 export async function playReleases(team: Team): Promise<void> {
+  watchHalts(team);
   await found(team);
   for (let round = 0; round < rounds; round++) {
     await takeSteps(team);
@@ -83,5 +87,7 @@ export async function playReleases(team: Team): Promise<void> {
     await writeBesideHalts(team);
     await deployMerge(team);
   }
+  await playOldTabs(team);
+  await deployMerge(team);
   await team.expectToWork(team.load(await team.newBrowser()));
 }
