@@ -74,7 +74,10 @@ export type RaftErrorCode =
   | 'READ_ONLY'
   /** The machine rejected the command by throwing. The command had no effect on any member. */
   | 'REJECTED'
-  /** This member was permanently removed from the group. Call `forgetGroup` before joining again as a new member. */
+  /**
+   * This member was permanently removed from the group, or a group with access control does not list this browser.
+   * With access control, open a new invite. Without it, call `forgetGroup` before joining again as a new member.
+   */
   | 'REMOVED'
   /**
    * The group was force-recovered from one member after it lost its quorum (see `Group.recover`). Reopen the group to
@@ -330,6 +333,16 @@ export class RaftError extends Error {
 export function errorFactoryFor({ code, message, userMessage, cause }: RaftError): (outcome: Outcome) => RaftError {
   return (outcome) => new RaftError(code, message, { outcome, userMessage, cause });
 }
+
+const unlistedErrors = /* @__PURE__ */ new WeakSet<RaftError>();
+
+/** Marks the `REMOVED` of a browser that the group does not list, but has not removed. It keeps its outbox (P44). */
+export function markUnlisted(error: RaftError): RaftError {
+  unlistedErrors.add(error);
+  return error;
+}
+
+export const isUnlisted = (error: RaftError): boolean => unlistedErrors.has(error);
 
 /** Throws the error for a chunk of a page's code that failed to download. */
 export function notLoaded(cause: unknown): never {

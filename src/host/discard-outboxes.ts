@@ -1,5 +1,5 @@
 /**
- * Deletes the commands that a removed account has left on this host, so that a readmission does not send them (P30).
+ * Deletes the commands that a removed user has left on this host, so that a readmission does not send them (P30, P44).
  */
 import { type GroupRecord, storeOf } from '../storage/database.ts';
 import { loadFrom, type Storage } from '../storage/storage.ts';

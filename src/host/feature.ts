@@ -115,7 +115,7 @@ export interface GroupFeature {
    * Called when the group has removed this browser. Resolves to true if the browser rejoins. Only the first feature
    * that defines this hook is called.
    */
-  onRemoved?(replica: { readonly isSecondary: boolean }): Promise<boolean>;
+  onRemoved?(replica: { readonly isSecondary: boolean }, reason: RaftError): Promise<boolean>;
   /**
    * Inspects the stored record before this tab runs the stored member. Returns true if that member must be replaced.
    * @throws RaftError if the group cannot continue in this tab

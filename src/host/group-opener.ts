@@ -5,6 +5,7 @@
 import { RaftError } from '../errors.ts';
 import { accessKindOf, deriveCredentials, newAccess } from '../identity/derived-keys.ts';
 import { type DecodedInvite, serverKeyOf } from '../identity/invite.ts';
+import { wasRemoved } from '../identity/stored-keys.ts';
 import type { GroupId } from '../ids.ts';
 import { isLogOnly } from '../machine/log-command.ts';
 import type { SerialQueue } from '../queue.ts';
@@ -18,7 +19,13 @@ import type { OpenGroups } from './open-groups.ts';
 import type { OpeningOptions } from './opening-options.ts';
 import { type Platform, randomOf, type StoreLock, unsharedLock } from './platform.ts';
 import type { RelativeOption } from './relative-server.ts';
-import { deleteMember, type FirstIncarnation, newReplicaId, storeEmptyMember } from './stored-member.ts';
+import {
+  deleteMember,
+  deleteTabOutboxes,
+  type FirstIncarnation,
+  newReplicaId,
+  storeEmptyMember,
+} from './stored-member.ts';
 
 /** The application's part of a call that opens a group. */
 export interface OpenRequest {
@@ -36,7 +43,7 @@ interface StoredMember extends FirstIncarnation {
 
 /** Returns whether an account's page has stopped as removed, which fails its commands, and has not signed in since. */
 const hasFailedCommands = ({ account, keys, isCopy }: GroupRecord): boolean =>
-  account !== undefined && keys?.isOut === true && isCopy !== true;
+  account !== undefined && wasRemoved(keys) && isCopy !== true;
 
 /** Adds the call that ends the failure to the error for a corrupt store, whichever layer has found the damage. */
 function withRemedy(error: unknown, group: GroupId): unknown {
@@ -101,16 +108,18 @@ export class GroupOpener {
         if (ours.readOnlyAccess !== theirs.readOnlyAccess)
           throw new RaftError('INVALID_INVITE', 'the invite does not match the stored group: ask for a new link');
       }
-      const { discardsMember, change } = this.#groups.features.applyInvite(invite, stored);
+      const { replacesMember, change } = this.#groups.features.applyInvite(invite, stored);
       const address = this.#groups.features.chooseAddress(stored, invite, await givenAddress(request, stored, invite));
-      if (stored !== null && discardsMember && lock !== null) await deleteMember(this.#platform, stored);
-      if (stored === null || discardsMember) {
+      if (stored === null || replacesMember) {
         const record = { ...fields, ...change, ...address, group, access, machine: request.machine.name };
         // A page needs no WebRTC once the key of its server has arrived.
         const mayGetKey = request.options.relativeServer?.isAt(record.signaling) === true;
         if (lock !== null && !mayGetKey) this.#checkReach(record.signaling);
         this.#preconnect(request, record);
-        return this.#storeNew(request, record, 'newcomer', lock);
+        if (stored === null) return this.#storeNew(request, record, 'newcomer', lock);
+        return this.#rejoin(request, stored, record, lock).catch((error: unknown) => {
+          throw withRemedy(error, group);
+        });
       }
       if (hasFailedCommands(stored)) await this.#discardOutboxesOf(group);
       // Only the primary tab abandons a store. Another tab could mark the one that has just replaced it.
@@ -123,6 +132,30 @@ export class GroupOpener {
         ...change,
       });
     });
+  }
+
+  /**
+   * Replaces a member that the group no longer admits with a newcomer (P44). The new keys are stored last, so that an
+   * interrupted attempt is repeated.
+   */
+  async #rejoin(
+    request: OpenRequest,
+    stored: GroupRecord,
+    record: Omit<GroupRecord, 'member'>,
+    lock: StoreLock | null,
+  ): Promise<StoredMember> {
+    const { database, shared } = this.#platform;
+    const { group, ...change } = record;
+    // A log-only member has no application that could use a copy, and an account's data is not another user's (P25).
+    const keepsData = !isLogOnly(request.machine.version) && stored.account === record.account;
+    if (!keepsData && lock !== null) await deleteMember(this.#platform, stored);
+    if (keepsData && wasRemoved(stored.keys)) {
+      if (shared !== undefined && lock !== null) await deleteTabOutboxes(shared.database, group);
+      else await this.#discardOutboxesOf(group);
+    }
+    if (!keepsData || lock === null) return this.#storeNew(request, record, 'newcomer', lock);
+    await this.#changing.run(() => this.#groups.features.replaceExcludedMember(this.#platform, stored));
+    return this.#storeChange((await database.group(group)) ?? stored, change);
   }
 
   /** Opens a stored group. `change` is stored first, unless the group is already open. */

@@ -3,7 +3,7 @@ import { emptyState } from '../core/initial-state.ts';
 import type { Index, PersistentState } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { cloneRules, type Openings, type Point } from '../identity/cloned-store.ts';
-import type { NodeId } from '../ids.ts';
+import type { GroupId, NodeId } from '../ids.ts';
 import { isLogOnly } from '../machine/log-command.ts';
 import type { MachineStore } from '../member/member-components.ts';
 import { type GroupRecord, storeOf } from '../storage/database.ts';
@@ -155,14 +155,17 @@ function secondaryDurability(shared: Platform['shared'], { isRelaxed = false }: 
   return isRelaxed ? 'relaxed' : 'strict';
 }
 
+/** Deletes the outboxes of a browser's tabs, including those that a tab has locked. */
+export async function deleteTabOutboxes(database: SharedDatabase, group: GroupId): Promise<void> {
+  for (const number of await database.outboxes(group)) await database.removeGroup(outboxStore(group, number));
+}
+
 /** Deletes a group's record, member stores and outboxes from this host. */
 export async function deleteMember(
   { database, shared }: Pick<Platform, 'database'> & { readonly shared?: Pick<SharedStores, 'database'> },
   { group, store }: Pick<GroupRecord, 'group' | 'store'>,
 ): Promise<void> {
-  for (const number of (await shared?.database.outboxes(group)) ?? []) {
-    await database.removeGroup(outboxStore(group, number));
-  }
+  if (shared !== undefined) await deleteTabOutboxes(shared.database, group);
   await database.removeGroup(group);
   if (store !== undefined) await database.removeGroup(store);
 }

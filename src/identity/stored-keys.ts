@@ -52,10 +52,15 @@ export interface GroupKeys {
   readonly made: readonly { readonly id: InviteId; readonly key: InviteKey }[];
   /** The group's current and past secrets known to this browser, oldest first. */
   readonly secrets: readonly GroupSecret[];
-  /** Whether this browser was removed from the group, so that it must rejoin as a new member. */
+  /** Whether this browser is no longer admitted, so that it must rejoin as a new member. */
   readonly isOut?: boolean;
+  /** With `isOut`, whether the group merely does not list this browser, and has not removed it (P44). @internal */
+  readonly isUnlisted?: boolean;
   /** Whether `cameBy` is a standby invite, opened while already a member. It is used to rejoin after a removal. */
   readonly isSpare?: boolean;
 }
 
 export const noKeys: GroupKeys = { cameBy: null, made: [], secrets: [] };
+
+/** Returns whether the browser has stopped as removed, so that its outboxes must never be sent. */
+export const wasRemoved = (keys: GroupKeys | undefined): boolean => keys?.isOut === true && keys.isUnlisted !== true;

@@ -38,6 +38,7 @@ const keys: Required<GroupKeys> = {
   made: [{ id: 'invite' as GroupKeys['made'][number]['id'], key }],
   secrets: ['S'.repeat(43) as GroupSecret],
   isOut: true,
+  isUnlisted: true,
   isSpare: true,
 };
 const full: Required<GroupRecord> = {

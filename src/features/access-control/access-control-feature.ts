@@ -1,5 +1,5 @@
 /** Connects access control to one open group. This is the entry point of the feature's lazily loaded chunk. */
-import { RaftError } from '../../errors.ts';
+import { isUnlisted, RaftError } from '../../errors.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { FeatureMessage, GroupFeature, OpeningGroup, SwitchStep } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
@@ -174,6 +174,7 @@ export class AccessControlFeature implements GroupFeature {
    */
   onAdmissionDenied(denial: AdmissionDenial): void {
     this.access.recheck.denied(denial);
+    if (denial.reason === 'removed-incarnation') this.#recordRefusal();
     const { group } = this.#context;
     const report = (isLeftOut: boolean): void => {
       if (isLeftOut) group.control.reportConflict(group.id, new RaftError('RECOVERED_TWICE', leftOutMessage));
@@ -182,17 +183,26 @@ export class AccessControlFeature implements GroupFeature {
     this.access.isLeftOutBy(denial).then(report, () => undefined);
   }
 
+  /** An empty member stops with `INVITE_ENDED`, but may have inherited an outbox, which must not be sent (P44). */
+  #recordRefusal(): void {
+    const { replicas, record } = this.#context;
+    const { isEmpty, hasQuorum } = replicas.networked.member;
+    if (this.users === null || record.account !== undefined || !replicas.isPrimary() || !isEmpty || hasQuorum) return;
+    // After a failed write, the next opening is refused again.
+    replicas.change(() => this.access.standby.recordRefusal()).catch(() => undefined);
+  }
+
   onMessage(message: FeatureMessage): boolean {
     if (message.kind === 'Secrets') this.access.receiveSecrets(message.secrets);
     return true;
   }
 
   /** Records the removal of this browser, and rejoins if the browser has a standby invite. */
-  async onRemoved({ isSecondary }: Pick<GroupReplica, 'isSecondary'>): Promise<boolean> {
+  async onRemoved({ isSecondary }: Pick<GroupReplica, 'isSecondary'>, reason: RaftError): Promise<boolean> {
     const { replicas, attachment } = this.#context;
     const outcome = { rejoins: false };
     const record = async (): Promise<void> => {
-      outcome.rejoins = await this.access.recordRemoval();
+      outcome.rejoins = await this.access.standby.recordRemoval(isUnlisted(reason));
     };
     await (isSecondary ? record() : replicas.change(record));
     if (!outcome.rejoins || replicas.isStopped()) return false;

@@ -67,6 +67,7 @@ export class AccessControl {
   readonly recovery: RecoveryPolicy;
   readonly serverInvite: ServerInvite;
   readonly roomInvites: RoomInvites;
+  readonly standby: StandbyInvite;
   readonly recheck: AdmissionRecheck;
   /** Takes the place of `gate` while that is null. */
   readonly missedUpgradeGate: MissedUpgradeGate;
@@ -74,7 +75,6 @@ export class AccessControl {
   readonly keys: WebCryptoKeys;
   readonly #replica: ReplicaView;
   readonly #invites: InviteLinks;
-  readonly #standby: StandbyInvite;
   readonly #init: AccessControlInit;
   readonly #calendar: Calendar;
   readonly #gate: AdmissionGate;
@@ -94,7 +94,7 @@ export class AccessControl {
     };
     this.#init = init;
     this.#replica = replica;
-    this.#standby = new StandbyInvite(replica, store, record.keys);
+    this.standby = new StandbyInvite(replica, store, record.keys);
     // Verifying an uncommitted entry does not change the member, but it can complete `tableAtLogEnd`.
     this.keys = new WebCryptoKeys(browser, failures, () => replica.changes.notify());
     this.#calendar = new Calendar({
@@ -127,7 +127,7 @@ export class AccessControl {
       hasPeople: record.keys !== undefined,
       isCreator: record.keys?.cameBy === null && record.keys.made.length > 0,
       tableAtLogEnd: () => replica.tableAtLogEnd,
-      isRejoining: () => this.#standby.isRejoining,
+      isRejoining: () => this.standby.isRejoining,
       secrets: this.#secrets,
       calendar: this.#calendar,
       hasAccount: record.account !== undefined,
@@ -213,16 +213,8 @@ export class AccessControl {
   #invite(): Promise<KeyPair> | null {
     const { record, credentials } = this.#init;
     if (record.keys === undefined) return linkKeys(credentials);
-    const { key } = this.#standby;
+    const { key } = this.standby;
     return key === null ? null : inviteKeys(record.group, key);
-  }
-
-  /**
-   * Persists that the group has removed this browser.
-   * @returns whether the browser holds a standby invite, with which it then rejoins
-   */
-  recordRemoval(): Promise<boolean> {
-    return this.#standby.recordRemoval();
   }
 
   /** Returns whether a denial shows that a forced recovery has left this browser out of the group. */
@@ -278,7 +270,7 @@ export class AccessControl {
     this.recovery.reconcile();
     this.#calendar.update();
     this.#secrets.reconcile();
-    this.#standby.reconcile();
+    this.standby.reconcile();
   }
 
   receiveSecrets(secrets: readonly GroupSecret[]): void {

@@ -5,12 +5,12 @@ import { noKeys } from '../../identity/stored-keys.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 
 /**
- * Returns how an invite's key changes the stored record. A removed browser that has a new invite rejoins under a new
- * member id. A browser that is still in the group keeps the new invite on standby, in case it is removed.
+ * Returns how an invite's key changes the stored record. A removed or unlisted browser that has a new invite rejoins
+ * under a new member id. A browser that is still in the group keeps the new invite on standby, in case it is removed.
  */
 export function applyInviteKey({ key }: DecodedInvite, stored: GroupRecord | null): InviteEffect {
-  if (key === undefined || stored?.keys?.cameBy === key) return { discardsMember: false, change: {} };
-  const discardsMember = stored?.keys?.isOut === true;
-  const known = discardsMember ? null : stored;
-  return { discardsMember, change: { keys: { ...(known?.keys ?? noKeys), cameBy: key, isSpare: known !== null } } };
+  if (key === undefined || stored?.keys?.cameBy === key) return { replacesMember: false, change: {} };
+  const replacesMember = stored?.keys?.isOut === true;
+  const known = replacesMember ? null : stored;
+  return { replacesMember, change: { keys: { ...(known?.keys ?? noKeys), cameBy: key, isSpare: known !== null } } };
 }

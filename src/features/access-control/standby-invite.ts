@@ -3,15 +3,20 @@
  * member retains it as a standby invite: the group may have removed the browser while it was offline, and it then
  * rejoins with that invite.
  */
-import type { GroupKeys, InviteKey } from '../../identity/stored-keys.ts';
+import { type GroupKeys, type InviteKey, wasRemoved } from '../../identity/stored-keys.ts';
 import type { KeyStore } from './key-store.ts';
 import type { ReplicaView } from './replica-view.ts';
+
+const asMember = ({ isSpare: _isSpare, isUnlisted, ...keys }: GroupKeys): GroupKeys =>
+  isUnlisted === true ? { ...keys, isOut: false } : keys;
 
 export class StandbyInvite {
   readonly #replica: ReplicaView;
   readonly #store: KeyStore;
   #key: InviteKey | null;
   #isHeld: boolean;
+  /** Whether the store marks this browser as unlisted. A later recovery can bring its admission back. */
+  #isUnlisted: boolean;
   /** Whether a read is in flight to confirm that this browser is still a member. */
   #isCheckingMembership = false;
   #isRejoining = false;
@@ -21,6 +26,7 @@ export class StandbyInvite {
     this.#store = store;
     this.#key = stored?.cameBy ?? null;
     this.#isHeld = stored?.isSpare === true;
+    this.#isUnlisted = stored?.isUnlisted === true;
   }
 
   /**
@@ -37,33 +43,40 @@ export class StandbyInvite {
   }
 
   /**
-   * Persists that the group has removed this browser.
+   * Persists that the group no longer admits this browser.
+   * @param isUnlisted whether the group merely does not list it. That never overrides an earlier removal.
    * @returns whether the browser holds a standby invite, with which it then rejoins
    */
-  async recordRemoval(): Promise<boolean> {
+  async recordRemoval(isUnlisted: boolean): Promise<boolean> {
     let rejoins = this.#isHeld;
     this.#isHeld = false;
     await this.#store.update(({ isSpare = false, ...keys }) => {
       // The standby invite may have been opened in another tab, so take its key from the store.
       if (isSpare) this.#key = keys.cameBy;
       rejoins ||= isSpare;
-      return { ...keys, isOut: !rejoins || keys.isOut === true };
+      return { ...keys, isOut: !rejoins || keys.isOut === true, isUnlisted: isUnlisted && !wasRemoved(keys) };
     });
     this.#isRejoining = rejoins;
     return rejoins;
   }
 
-  /** Discards the standby invite once a linearizable read confirms that this browser is still a member. */
+  /** Persists a removal that an empty member has learned of. It has presented its newest invite, and cannot rejoin. */
+  recordRefusal(): Promise<void> {
+    return this.#store.update((keys) => ({ ...keys, isOut: true, isUnlisted: false, isSpare: false }));
+  }
+
+  /** Discards the standby invite and the unlisted mark once a linearizable read confirms this browser's membership. */
   reconcile(): void {
     const replica = this.#replica;
-    if (!this.#isHeld || this.#isCheckingMembership || !replica.canRead) return;
+    if (!(this.#isHeld || this.#isUnlisted) || this.#isCheckingMembership || !replica.canRead) return;
     this.#isCheckingMembership = true;
     replica.member.read(({ kind }) => {
       this.#isCheckingMembership = false;
       if (kind !== 'ready' || replica.role === null) return;
       this.#isHeld = false;
+      this.#isUnlisted = false;
       // If the write fails, the check is repeated when the group is reopened.
-      this.#store.update(({ isSpare: _isSpare, ...keys }) => keys).catch(() => undefined);
+      this.#store.update(asMember).catch(() => undefined);
     });
   }
 }

@@ -230,9 +230,9 @@ export class OutboxSync<Result> {
   errorAtShutdown(proposal: Proposal<Result>, error: (outcome: Outcome) => RaftError): RaftError | null {
     if (this.#cancelOrLocate(proposal) === null || proposal.outboxState === 'not-kept') return null;
     if (proposal.outboxState !== 'kept') return error('unknown');
-    const { code, message, cause } = error('unknown');
+    const { code, message, userMessage, cause } = error('unknown');
     const more = 'the command is in the outbox, and will be sent when this tab reopens the group';
-    return new RaftError(code, `${message}; ${more}`, { outcome: 'unknown', cause });
+    return new RaftError(code, `${message}; ${more}`, { outcome: 'unknown', userMessage, cause });
   }
 
   /** The sequence number up to which the group may discard this session's outcomes. */

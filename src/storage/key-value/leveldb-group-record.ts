@@ -55,6 +55,8 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   fields.push(rivals.length === 0 ? null : rivals.map(rivalFields));
   fields.push(yielded === undefined ? null : [yielded.member, ...generationFields(yielded.generation)]);
   fields.push(lost === undefined ? null : [lost.isComplete, lost.indexes]);
+  // The list of keys cannot grow, because it ends with optional fields.
+  fields.push(keys?.isUnlisted === true ? true : null);
   while (fields.at(-1) === null) fields.pop();
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
@@ -117,6 +119,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
   const lost = isAbsent()
     ? undefined
     : fields.record((of) => ({ isComplete: of.boolean(), indexes: of.list((list) => list.integer()) }));
+  const isUnlisted = !isAbsent() && fields.boolean();
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const kept = keptIndexes[place];
@@ -137,7 +140,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(rooms.length > 0 && { rooms }),
     ...(openings.length > 0 && { openings }),
     ...(isCopy && { isCopy }),
-    ...(keys && { keys }),
+    ...(keys && { keys: { ...keys, ...(isUnlisted && { isUnlisted }) } }),
     ...(times && { times }),
     ...(name !== undefined && { name }),
     ...(usedAt !== undefined && { usedAt }),
