@@ -19,6 +19,8 @@ export interface WorldOptions {
 export class User {
   readonly name: string;
   disk: MemoryStores = new MemoryStores();
+  /** The invite that this user opens, if it is not the group's first one. */
+  link: string | undefined;
   readonly #world: SplitWorld;
   readonly #identity: HostIdentity;
   #browser: TestBrowser | null = null;
@@ -55,7 +57,7 @@ export class User {
     this.#browser = world.platform === 'browser' ? new TestBrowser(tabs, world.pages++) : null;
     const host = this.#browser?.openOn(database) ?? tabs.hostOn(database, database.host, {});
     const opening = world.invite
-      ? host.join(machine, world.invite, options)
+      ? host.join(machine, this.link ?? world.invite, options)
       : host.create(machine, signalingUrl, options);
     const group = await tabs.outcome(opening);
     group.control.markReceived();
