@@ -137,6 +137,8 @@ interface StatusInputs
   extends Connectivity, HibernationStatus, Pick<GroupStatus, 'storage' | 'conflicts' | 'unusedInvite'> {
   readonly server?: HostingStatus;
   readonly overdueApi?: BrowserApi | undefined;
+  /** Tells end users of a separate history that `Group.split` cannot describe. */
+  readonly splitProblem?: string | undefined;
   readonly hasPendingCommands?: () => boolean;
   readonly quorum: Pick<QuorumStatus, 'reached' | 'since'>;
   /** The current time, in milliseconds since the Unix epoch. */
@@ -155,6 +157,7 @@ export function groupStatus(
     overdueApi,
     hasPendingCommands,
     unusedInvite,
+    splitProblem,
     ...connectivity
   }: StatusInputs,
 ): GroupStatus {
@@ -199,7 +202,7 @@ export function groupStatus(
     ...(server && { server: serverStatus(server, server.isHosted && canServerContinueAlone(member)) }),
   };
   const shown = beforeHibernation === undefined ? status : asAvailable(status, beforeHibernation, clockCause(replica));
-  const problem = mainProblem(shown, connection, serverProblem);
+  const problem = mainProblem(shown, connection, serverProblem, splitProblem);
   return problem === undefined ? shown : { ...shown, problem };
 }
 
@@ -219,6 +222,7 @@ function mainProblem(
   status: GroupStatus,
   connection: Cause | undefined,
   serverProblem: string | undefined,
+  splitProblem: string | undefined,
 ): string | undefined {
   const { stopped, member, cause, noLeader, durability, storageProblem, versionProblem, signaling } = status;
   const ending = stopped ?? member.halted;
@@ -228,7 +232,8 @@ function mainProblem(
   if (cause && noLeader !== null && !scheduleCauses.includes(cause.kind)) return noLeader;
   const isIsolated = signaling !== 'connected' && connection && isolatingCauses.includes(connection.kind);
   const signalingProblem = isIsolated ? describeCause(connection, 0) : status.signalingProblem;
-  return versionProblem ?? storageProblem ?? signalingProblem ?? serverProblem ?? noLeader ?? undefined;
+  const warning = splitProblem ?? versionProblem ?? storageProblem ?? signalingProblem ?? serverProblem;
+  return warning ?? noLeader ?? undefined;
 }
 
 /**

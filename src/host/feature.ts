@@ -62,7 +62,13 @@ export interface GroupFeature {
   /** Returns this feature's fields of `group.status()`. Call `group.control.changed()` when they change. */
   status?(): Pick<
     OwnerStatus,
-    'server' | 'awaitsServer' | 'awaitsBrowsers' | 'needsServerLink' | 'beforeHibernation' | 'unusedInvite'
+    | 'server'
+    | 'awaitsServer'
+    | 'awaitsBrowsers'
+    | 'needsServerLink'
+    | 'beforeHibernation'
+    | 'unusedInvite'
+    | 'splitProblem'
   >;
   /**
    * Called when the application starts a call or a job, which may need a leader. If the feature has to fetch one, such

@@ -17,6 +17,8 @@ import { firstInvites } from './invite-links.ts';
 import type { InviteTerms, UnusedInvite } from '../../group/users.ts';
 import type { AwaitedOwner } from '../../group/versions.ts';
 import { AccessControl } from './access-control.ts';
+import type { OtherSide } from './admission-gate.ts';
+import { LeftOutWatch } from './left-out-watch.ts';
 import { tableOf } from './member/access-policy.ts';
 import { encodeOperation } from './table/operations.ts';
 import { UnusedInviteWatch } from './unused-invite.ts';
@@ -47,14 +49,11 @@ export async function loadKeys(opening: OpeningGroup): Promise<AccessControlKeys
   };
 }
 
-const leftOutMessage =
-  'the group was force-recovered elsewhere and does not admit this browser, so changes made here do not reach it: ' +
-  'export what you need, call forgetGroup, and join again with a valid invite';
-
 export class AccessControlFeature implements GroupFeature {
   readonly access: AccessControl;
   /** The implementation of `group.me`, `group.users` and `group.invites`. Null for a log-only member. */
   readonly users: GroupUsers | null;
+  readonly leftOut: LeftOutWatch;
   readonly #context: FeatureContext;
   readonly #unusedInvites: UnusedInviteWatch;
 
@@ -63,6 +62,7 @@ export class AccessControlFeature implements GroupFeature {
     const { machine, record, credentials, platform, connector } = context;
     const hasMay = machine.hasPeople !== undefined;
     this.#context = context;
+    this.leftOut = new LeftOutWatch(context);
     this.#unusedInvites = new UnusedInviteWatch(context);
     this.access = new AccessControl({
       record,
@@ -137,9 +137,9 @@ export class AccessControlFeature implements GroupFeature {
     if (this.users !== null) this.#unusedInvites.add(invite).catch(() => undefined);
   }
 
-  status(): { readonly unusedInvite?: UnusedInvite } {
+  status(): { readonly unusedInvite?: UnusedInvite; readonly splitProblem: string | undefined } {
     const unusedInvite = this.#unusedInvites.current;
-    return unusedInvite === undefined ? {} : { unusedInvite };
+    return { splitProblem: this.leftOut.problem, ...(unusedInvite && { unusedInvite }) };
   }
 
   onGroupChanged(): void {
@@ -169,18 +169,17 @@ export class AccessControlFeature implements GroupFeature {
   }
 
   /**
-   * Reports a recovery that has left this browser out. Rejoining is left to the user: it discards this side's commands
+   * Reports a recovery that has left this browser out. Rejoining is left to the user: it gives up this side's commands
    * and restrictions, and the role that an invite grants may differ from the current one.
    */
   onAdmissionDenied(denial: AdmissionDenial): void {
     this.access.recheck.denied(denial);
     if (denial.reason === 'removed-incarnation') this.#recordRefusal();
-    const { group } = this.#context;
-    const report = (isLeftOut: boolean): void => {
-      if (isLeftOut) group.control.reportConflict(group.id, new RaftError('RECOVERED_TWICE', leftOutMessage));
+    const report = (side: OtherSide | null): void => {
+      if (side !== null) this.leftOut.deniedBy(side);
     };
     // After a failure, the peer repeats its denial at the next attempt.
-    this.access.isLeftOutBy(denial).then(report, () => undefined);
+    this.access.findOtherSide(denial).then(report, () => undefined);
   }
 
   /** An empty member stops with `INVITE_ENDED`, but may have inherited an outbox, which must not be sent (P44). */
@@ -229,6 +228,7 @@ export class AccessControlFeature implements GroupFeature {
   }
 
   close(): void {
+    this.leftOut.close();
     this.access.close();
   }
 }

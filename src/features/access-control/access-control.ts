@@ -17,7 +17,7 @@ import { Backoff } from '../../retry.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import type { AdmissionDenial, Connector, Gate, Rendezvous } from '../../transport/transport.ts';
 import { accessPolicy, tableOf } from './member/access-policy.ts';
-import { AdmissionGate } from './admission-gate.ts';
+import { AdmissionGate, type OtherSide } from './admission-gate.ts';
 import { AdmissionRecheck } from './admission-recheck.ts';
 import { Calendar, stampedAtIn } from './calendar.ts';
 import { type CryptoFailures, WebCryptoKeys } from './keys/device-keys.ts';
@@ -124,6 +124,7 @@ export class AccessControl {
       fallbackInvite: init.fallbackInvite,
       onUnsignedRecovery: init.onUnsignedRecovery,
       hasOldLinks: () => this.#invites.isOldFullLinkOpen,
+      hasStandbyInvite: record.keys?.isSpare === true,
       hasPeople: record.keys !== undefined,
       isCreator: record.keys?.cameBy === null && record.keys.made.length > 0,
       tableAtLogEnd: () => replica.tableAtLogEnd,
@@ -217,12 +218,13 @@ export class AccessControl {
     return key === null ? null : inviteKeys(record.group, key);
   }
 
-  /** Returns whether a denial shows that a forced recovery has left this browser out of the group. */
-  isLeftOutBy(denial: AdmissionDenial): Promise<boolean> {
-    return this.#gate.isLeftOutBy(denial, (browser) => {
+  /** Returns the sender of a denial that shows that a forced recovery has left this browser out of the group. */
+  async findOtherSide(denial: AdmissionDenial): Promise<OtherSide | null> {
+    const isLeftOut = await this.#gate.isLeftOutBy(denial, (browser) => {
       const access = this.accessOf(browser);
       return access === 'full' || (access === undefined && this.#gate.isVoter(browser));
     });
+    return isLeftOut ? this.#gate.senderOf(denial) : null;
   }
 
   #isAdmittedByFeature(device: HostId): boolean | undefined {

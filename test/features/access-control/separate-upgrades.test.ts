@@ -102,3 +102,37 @@ test('P14 an old voter that knows of the recovery does not refuse an invite of t
   expect(stopReasonOf(newcomer)).toBeNull();
   expect(textsOf(newcomer)).not.toContain('still alone');
 });
+
+test('P14 the old voter has a problem while the other side is online, until it is dismissed', async () => {
+  const { browsers, join } = await split();
+  const recovered = await join(recoverer);
+  const outdated = await join(oldVoter);
+  const hasProblem = (): boolean => outdated.status().problem?.includes('separate version') === true;
+  await browsers.until(hasProblem, 'the problem');
+  await browsers.pass(20_000);
+  expect([hasProblem(), outdated.split]).toEqual([true, null]);
+  expect(outdated.status()).not.toHaveProperty('splitProblem');
+  recovered.close();
+  await browsers.until(() => !hasProblem(), 'the end of the problem');
+  const returned = await join(recoverer);
+  await browsers.until(hasProblem, 'the problem to return');
+  outdated.dismissSplit();
+  expect(outdated.status().problem).toBeUndefined();
+  returned.close();
+  await join(recoverer);
+  await browsers.pass(10_000);
+  expect(outdated.status().problem).toBeUndefined();
+});
+
+test("P14 a removed user's recovery is no problem for the others", async () => {
+  const { browsers, join } = await split();
+  const recovered = await join(recoverer);
+  const outdated = await join(oldVoter);
+  await browsers.until(() => outdated.status().problem?.includes('separate version') === true, 'the problem');
+  await browsers.outcome(outdated.users.remove(browsers.user(recoverer)));
+  expect(outdated.status().problem).toBeUndefined();
+  recovered.close();
+  await join(recoverer);
+  await browsers.pass(10_000);
+  expect(outdated.status().problem).toBeUndefined();
+});

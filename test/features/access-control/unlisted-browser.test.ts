@@ -183,3 +183,23 @@ test('P44 an imported member is told that it has not joined, and joins with a li
   expect(await browsers.outcome(joined.propose('joined'))).toBe(2);
   expect(await browsers.outcome(joined.listCopies())).toEqual([]);
 });
+
+test('P44 an unlisted browser that can write alone is told so, and follows the recovery with a new link', async () => {
+  const { world, tabs, ann, ben, eve, leave, invite, stopped } = await lateJoiner({});
+  await tabs.pass(15_000);
+  await leave(ann, eve);
+  await ben.continueAlone();
+  await eve.open();
+  await eve.write('alone');
+  await ben.open();
+  await tabs.until(() => /separate version.*new invite link/.test(eve.group.status().problem ?? ''), 'the problem');
+  await invite(ben);
+  await leave(ben);
+  await tabs.outcome((await eve.open()).barrier());
+  await ben.open();
+  expect(await stopped()).toMatchObject({ code: 'RECOVERED' });
+  await eve.open();
+  await eve.write('back');
+  expect(await world.converge([ben, eve])).toEqual(['shared', 'ben', 'back']);
+  expect(await eve.lost()).toEqual(['saved', 'alone']);
+});

@@ -236,10 +236,16 @@ test('I4 a browser whose invite a rollback has lost reports its commands', async
   const before = await joinGroup(options);
   await before.propose('lost');
   before.close();
-  await server.restart({ store: earlier });
+  server = await server.restart({ store: earlier });
   const page = await joinGroup(options);
   await stopsWith(page, 'REMOVED');
   expect(page.status().stopped?.cause).toMatchObject([{ command: 'lost' }]);
+  expect(page.status().problem).toMatch(/restored/);
+
+  const newInvite = await (await server.flotilla.open(board)).invites.create({ role: 'editor' });
+  const rejoined = await joinGroup({ ...options, invite: newInvite });
+  await expect.poll(() => rejoined.listCopies()).toMatchObject([{ commands: ['lost'] }]);
+  rejoined.close();
 });
 
 test('I4 a server that gives up its copy for a later generation logs the commands that it loses', async () => {
