@@ -162,7 +162,7 @@ test('a removed browser is refused as removed, and cannot reuse its old invite',
   expect(await requestAdmission(withInvite(guest), inside)).toBeNull();
   await member.act({ kind: 'remove', user: guest.id as string as PersonId });
   expect(await requestAdmission(side(guest, nobody), inside)).toMatchObject({ reason: 'removed-incarnation' });
-  expect(await requestAdmission(withInvite(guest), inside)).toMatchObject({ reason: 'invite-ended' });
+  expect(await requestAdmission(withInvite(guest), inside)).toMatchObject({ reason: 'removed-incarnation' });
 });
 
 test('an admission token is refused if it is malformed, or was made for another host or group', async () => {
