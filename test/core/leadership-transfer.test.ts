@@ -308,3 +308,23 @@ describe('a replica after `standAside`', () => {
     expect(cluster.leader).toBe('b');
   });
 });
+
+describe('C28 a caretaker', () => {
+  test('appends no commands, and ignores the offer of a leader that stays', () => {
+    const cluster = led();
+    for (const id of ['a', 'b']) cluster.member(id).raft.becomeCaretaker();
+    expect(cluster.member('a').raft.propose(bytes('x')).accepted).toBe(false);
+    transfer(cluster, 'a', 'b');
+    cluster.settle();
+    expect(cluster.leader).toBe('a');
+  });
+
+  test('campaigns only after the other voters have had three election timeouts', () => {
+    const cluster = new Cluster();
+    cluster.member('a').raft.becomeCaretaker();
+    cluster.tick(39, 'a');
+    expect(cluster.member('a').status.role).toBe('follower');
+    cluster.tick(11, 'a');
+    expect(cluster.leader).toBe('a');
+  });
+});

@@ -13,7 +13,7 @@ export interface WaitingTab extends TabCode {
   readonly lastYield: 'none' | 'earlier-replica' | 'this-replica';
 }
 
-/** Returns a tab's place in the order. Older code cannot follow an upgrade, and a halted tab cannot lead at all. */
+/** Returns a tab's place in the order. Older code cannot follow an upgrade, and a halted leader accepts no commands. */
 export const storeRank = ({ version, hasHalted }: TabCode): number => (hasHalted ? 0 : version);
 
 /** Returns whether the primary tab releases the store for a waiting tab. */
