@@ -22,6 +22,8 @@ const { check, release } = commandLine(help, { check: flagOption, release: textO
 const page = 'docs/api.txt';
 const released = 'test/released';
 const archiveOf = (name: string): string => `${released}/${name}/api.br`;
+/** The releases before 0.8.0, to whose results later releases have added members. */
+const extendedReleases = new Set(['9e36701', '3c4d2b2', 'c185246a', 'e52f9690', 'b5a8a54a', '29316d1d', 'fece9267']);
 
 const today = await currentDeclarations();
 if (release !== null)
@@ -34,7 +36,7 @@ const program = programOf([today, ...releases]);
 const report = writeReport(program, today);
 
 for (const before of releases) {
-  const breaks = findBreaks(program, before, today);
+  const breaks = findBreaks(program, before, today, { freezesResults: !extendedReleases.has(before.name) });
   if (breaks.length === 0) continue;
   process.exitCode = 1;
   console.error(`Programs written against ${before.name} miss:\n  ${breaks.join('\n  ')}`);

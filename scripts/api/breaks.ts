@@ -1,6 +1,6 @@
 /**
- * Finds breaking changes between a release and the current code. Assignability alone is not enough: adding an error
- * code is compatible and removing one is not, whereas the compiler judges the opposite.
+ * Finds breaking changes between a release and the current code. Assignability alone is not enough: removing an
+ * error code breaks the programs that name it, whereas the compiler accepts the narrower type.
  */
 import ts from 'typescript';
 import { type Declarations, exportsOf, opaqueTypes, placeOf } from './declarations.ts';
@@ -18,8 +18,21 @@ const isWritable = ({ declarations = [] }: ts.Symbol): boolean =>
         (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Readonly) === 0),
   );
 
+interface Strictness {
+  /**
+   * Whether additions to results count too. A required member breaks a test's stub, a kind in a union breaks an
+   * exhaustive `switch`, and even an optional key of `status()` breaks a comparison.
+   */
+  readonly freezesResults?: boolean;
+}
+
 /** @param program a TypeScript program that contains both the released and the current declarations */
-export function findBreaks(program: ts.Program, before: Declarations, now: Declarations): string[] {
+export function findBreaks(
+  program: ts.Program,
+  before: Declarations,
+  now: Declarations,
+  { freezesResults = false }: Strictness = {},
+): string[] {
   const checker = program.getTypeChecker();
   const ours = [placeOf(before), placeOf(now)];
 
@@ -147,7 +160,10 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
     const isNamed = (type: ts.Type): boolean => type.isStringLiteral() || isObject(type);
     const isReturned = direction === 'returned';
     const gone = before.filter((old) => (!isReturned || isNamed(old)) && !today.some((other) => fits(old, other)));
-    const added = today.filter((other) => isReturned && !isNamed(other) && !before.some((old) => fits(old, other)));
+    // A changed object variant is in `gone`, which names the change.
+    const isChanged = (other: ts.Type): boolean => isObject(other) && gone.some((old) => mayFit(old, other));
+    const isNew = (other: ts.Type): boolean => !before.some((old) => fits(old, other)) && !isChanged(other);
+    const added = today.filter((other) => isReturned && (freezesResults || !isNamed(other)) && isNew(other));
     return [
       ...gone.flatMap((old) => {
         const heirs = isObject(old) ? today.filter((other) => mayFit(old, other)) : [];
@@ -175,6 +191,27 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
     return !isAbstract && method.parent.members.some(({ name }) => name !== undefined && ts.isPrivateIdentifier(name));
   }
 
+  /** Returns the path of each key, at any depth, that the result of a type's method `status` can have. */
+  function statusKeysOf(owner: ts.Type): readonly string[] {
+    const keysOf = (union: ts.Type, path: string, parents: readonly ts.Type[]): readonly string[] =>
+      membersOf(union).flatMap((type) => {
+        if (parents.includes(type) || type.isClass()) return [];
+        const below = (child: ts.Type, name: string): readonly string[] => keysOf(child, name, [...parents, type]);
+        const items = checker.getIndexInfosOfType(type).flatMap((info) => below(info.type, `${path}[]`));
+        const properties = type.getProperties().filter(isPublic);
+        const keys = properties.flatMap((property) => {
+          const name = `${path}.${property.name}`;
+          return [name, ...below(checker.getTypeOfSymbol(property), name)];
+        });
+        return [...items, ...keys];
+      });
+    const method = owner.getProperty('status');
+    const calls = method === undefined ? [] : checker.getTypeOfSymbol(method).getCallSignatures();
+    return calls.flatMap((call) =>
+      keysOf(checker.getAwaitedType(call.getReturnType()) ?? call.getReturnType(), 'status()', []),
+    );
+  }
+
   function compareObjects(old: ts.Type, today: ts.Type, direction: Direction, where: string): readonly string[] {
     if (direction === 'taken' && isMadeByUs(old) && isMadeByUs(today)) return [];
     const problems: string[] = [];
@@ -192,11 +229,17 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
       }
     }
     const required = today.getProperties().filter((property) => isPublic(property) && !isOptional(property));
+    const isStubbed = freezesResults && !isMadeByUs(old);
     // Programs create errors with the constructor, which fills in new fields.
-    const isWritten = direction === 'taken' && !(today.isClass() && today.getProperty('stack') !== undefined);
+    const isWritten =
+      (direction === 'taken' || isStubbed) && !(today.isClass() && today.getProperty('stack') !== undefined);
     for (const property of isWritten ? required : []) {
       if (propertyOf(old, property) === undefined && !isInherited(property))
         problems.push(`${where}.${property.name} is new and required`);
+    }
+    const statusKeys = freezesResults ? statusKeysOf(old) : [];
+    for (const key of statusKeys.length > 0 ? statusKeysOf(today) : []) {
+      if (!statusKeys.includes(key)) problems.push(`${where}.${key} is a new key`);
     }
     for (const kind of [ts.SignatureKind.Call, ts.SignatureKind.Construct]) {
       const signatures = checker.getSignaturesOfType(today, kind);

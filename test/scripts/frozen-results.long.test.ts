@@ -1,0 +1,59 @@
+/**
+ * Edits the real declarations of release 0.8.0, and checks which additions `npm run check:api` refuses.
+ * @module-tag full
+ */
+import { expect, test } from 'vitest';
+import { findBreaks } from '../../scripts/api/breaks.ts';
+import { type Declarations, programOf } from '../../scripts/api/declarations.ts';
+import { decompress } from '../released/archives.ts';
+
+type Addition = readonly [file: string, name: string, text: string];
+
+const released = JSON.parse(new TextDecoder().decode(decompress('f9bebdbc', 'api.br'))) as Declarations;
+
+/** Inserts each text at the start of the named declaration's body. */
+function breaksAfter(additions: readonly Addition[]): readonly string[] {
+  const files = { ...released.files };
+  for (const [file, name, text] of additions) {
+    const path = `src/${file}.d.ts`;
+    const start = new RegExp(`(interface|class) ${name}\\b.*\\{|type ${name} =`);
+    const source = files[path] ?? '';
+    expect(source).toMatch(start);
+    files[path] = source.replace(start, `$& ${text}`);
+  }
+  const edited = { ...released, name: 'edited', files };
+  return findBreaks(programOf([released, edited]), released, edited, { freezesResults: true });
+}
+
+test('refuses a required member of a result, a kind in a union, and any key of `status()`', () => {
+  const breaks = breaksAfter([
+    ['react/index', 'MachineHooksWithPredictions', 'useReact(): void;'],
+    ['vue/index', 'MachineHooks', 'useVue(): void;'],
+    ['svelte/index', 'MachineHooks', 'useSvelte(): void;'],
+    ['group/split', 'GroupCopy', 'added: number;'],
+    ['errors', 'RaftErrorCode', "'ADDED' |"],
+    ['group/status', 'GroupStatus', 'added?: number;'],
+    ['group/status', 'ServerStatus', 'added?: number;'],
+    ['group/status', 'LinkStatus', 'added?: number;'],
+  ]);
+  for (const expected of [
+    'flotilla/react: MachineHooksWithPredictions.useReact is new and required',
+    'flotilla/vue: MachineHooks.useVue is new and required',
+    'flotilla/svelte: MachineHooks.useSvelte is new and required',
+    'flotilla: GroupCopy.added is new and required',
+    'flotilla: RaftErrorCode may now be "ADDED"',
+    'flotilla: Group.status().added is a new key',
+    'flotilla: Group.status().server.added is a new key',
+    'flotilla: Group.status().link.added is a new key',
+  ])
+    expect.soft(breaks).toContain(expected);
+});
+
+test('accepts a new option, and a new member of a class with private fields', () => {
+  const breaks = breaksAfter([
+    ['host/opening-options', 'OpeningOptions', 'added?: number;'],
+    ['machine/reducer', 'MachineOptions', 'added?: number;'],
+    ['group/group', 'Group', 'added(): void; get addedCount(): number;'],
+  ]);
+  expect(breaks).toEqual([]);
+});
