@@ -1,18 +1,41 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { expect, test } from 'vitest';
+/** The projects that releases have generated work unchanged with today's package. */
+import { expect, test, vi } from 'vitest';
 import { version } from '../../signaling-server/version.ts';
-import { temporaryFolder } from '../server/hosting/fixture.ts';
+import { ProjectFolder } from '../vite/releases/project-folder.ts';
 import { npmIn, unpackProject, updateProject } from './released-project.ts';
 
-test("a project of fece9267 type-checks, builds and passes its unit tests with today's package", async () => {
-  const folder = temporaryFolder();
-  unpackProject(folder);
-  await updateProject(folder);
-  const installed = readFileSync(join(folder, 'node_modules/flotilla/package.json'), 'utf8');
-  expect(JSON.parse(installed)).toMatchObject({ version });
+vi.setConfig({ testTimeout: 600_000 });
 
-  expect(await npmIn(folder, 'run', 'build')).toContain('tsc && vite build');
-  expect(existsSync(join(folder, 'dist/index.html'))).toBe(true);
-  expect(await npmIn(folder, 'exec', '--no', '--', 'vitest', 'run')).toMatch(/^\s*Tests\s+\d+ passed \(\d+\)$/m);
-}, 600_000);
+async function expectUpdateWorks(project: ProjectFolder): Promise<void> {
+  const { root } = project;
+  await updateProject(root);
+  expect(JSON.parse(project.read('node_modules/flotilla/package.json'))).toMatchObject({ version });
+
+  expect(await npmIn(root, 'run', 'build')).toContain('tsc && vite build');
+  expect(project.has('dist/index.html')).toBe(true);
+  expect(await npmIn(root, 'exec', '--no', '--', 'vitest', 'run')).toMatch(/^\s*Tests\s+\d+ passed \(\d+\)$/m);
+}
+
+test("a project of fece9267 type-checks, builds and passes its unit tests with today's package", async () => {
+  const project = new ProjectFolder();
+  unpackProject(project.root);
+  await expectUpdateWorks(project);
+});
+
+test("a project of f9bebdbc works with today's package, and keeps its two releases and their fingerprints", async () => {
+  vi.stubEnv('CI', 'false');
+  const project = new ProjectFolder();
+  unpackProject(project.root, 'f9bebdbc');
+  const frozen = project.snapshot('releases');
+  await expectUpdateWorks(project);
+  const scripts = Object.values(project.snapshot('dist/assets')).join();
+  for (const fingerprint of ['50610946c5', '0dc4ed10b3']) expect(scripts.includes(fingerprint), fingerprint).toBe(true);
+
+  const release = (): Promise<string> => npmIn(project.root, 'exec', '--no', '--', 'flotilla', 'release');
+  await release();
+  expect(project.snapshot('releases')).toEqual(frozen);
+
+  project.edit('src/board.ts', 'limit: 3', 'limit: 5');
+  await release();
+  expect(project.ids()).toEqual(['1001-50610946c5', '1002-0dc4ed10b3', expect.stringMatching(/^1003-/)]);
+});
