@@ -1,4 +1,4 @@
-/** The current build reads what a page of release 0.6.0 or 0.7.0 has left in Web Storage and IndexedDB. */
+/** The current build reads what a page of release 0.6.0 or later has left in Web Storage and IndexedDB. */
 import type { Page } from 'playwright/test';
 import { expect, test } from './fixtures.ts';
 import type { Flotilla, Options } from './pages/offer.ts';
@@ -17,7 +17,7 @@ const create = (page: Page) =>
     return { id, link: flotilla.inviteLink(invite) };
   });
 
-for (const release of ['29316d1d', 'fece9267']) {
+for (const release of ['29316d1d', 'fece9267', 'f9bebdbc']) {
   const released = `released-${release}.html?{}`;
 
   test(`openInApp finds the group of a tab, and the last group, of ${release} @long`, async ({ openTab, harness }) => {

@@ -20,6 +20,7 @@ const words = (count: number): string[] => Array.from({ length: count }, (_, i) 
 
 for (const [first, second, long] of [
   ['fece9267', 'today', ' @long'],
+  ['f9bebdbc', 'today', ' @long'],
   ['29316d1d', 'today', ' @long'],
   ['b5a8a54a', 'today', ' @long'],
   ['e52f9690', 'today', ' @long'],
@@ -104,6 +105,7 @@ const enterWithRoles: Enter = (tab, to) =>
 
 for (const [first, second, long] of [
   ['fece9267', 'today', ' @long'],
+  ['f9bebdbc', 'today', ' @long'],
   ['29316d1d', 'today', ' @long'],
   ['b5a8a54a', 'today', ' @long'],
   ['e52f9690', 'today', ' @long'],
@@ -195,6 +197,8 @@ const enterRoom =
 for (const [first, second] of [
   ['fece9267', 'today'],
   ['today', 'fece9267'],
+  ['f9bebdbc', 'today'],
+  ['today', 'f9bebdbc'],
   ['29316d1d', 'today'],
   ['today', '29316d1d'],
 ] as const) {

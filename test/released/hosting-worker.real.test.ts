@@ -56,25 +56,29 @@ test('keeps a room, a link and an open page of 29316d1d through a deployment, a 
   }
 }, 120_000);
 
-test("the hosting Worker of fece9267 and today's continue each other's group, under pages of both", async () => {
-  const released = await importPackage('fece9267');
-  const releasedEntry = workerEntry('', 'hostingWorker', join(unpackModules('fece9267'), 'edge/index.js'));
-  const workerd = await startWorker(releasedEntry);
-  const common = { server: await workerd.address('/signaling'), storage: 'memory', earlyCommit: true } as const;
-  const old = { ...common, machine: listBy(released.defineMachine) };
-  const oldPage = await opened(released.createGroup(old));
-  await expect.poll(() => ![null, oldPage.memberId].includes(oldPage.status().member.leader)).toBe(true);
-  const { invite } = oldPage;
-  await oldPage.propose('before');
+test.each(['fece9267', 'f9bebdbc'] as const)(
+  "the hosting Worker of %s and today's continue each other's group, under pages of both",
+  async (release) => {
+    const released = await importPackage(release);
+    const releasedEntry = workerEntry('', 'hostingWorker', join(unpackModules(release), 'edge/index.js'));
+    const workerd = await startWorker(releasedEntry);
+    const common = { server: await workerd.address('/signaling'), storage: 'memory', earlyCommit: true } as const;
+    const old = { ...common, machine: listBy(released.defineMachine) };
+    const oldPage = await opened(released.createGroup(old));
+    await expect.poll(() => ![null, oldPage.memberId].includes(oldPage.status().member.leader)).toBe(true);
+    const { invite } = oldPage;
+    await oldPage.propose('before');
 
-  await workerd.deploy(workerEntry());
-  const page = await opened(today.joinGroup({ ...common, machine: list, invite }));
-  for (const each of [oldPage, page]) await each.propose('updated', patient);
-  await workerd.deploy(releasedEntry);
-  for (const each of [oldPage, page]) await each.propose('rolled back', patient);
-  for (const each of [oldPage, page]) each.close();
+    await workerd.deploy(workerEntry());
+    const page = await opened(today.joinGroup({ ...common, machine: list, invite }));
+    for (const each of [oldPage, page]) await each.propose('updated', patient);
+    await workerd.deploy(releasedEntry);
+    for (const each of [oldPage, page]) await each.propose('rolled back', patient);
+    for (const each of [oldPage, page]) each.close();
 
-  const newcomer = await opened(released.joinGroup({ ...old, invite }));
-  await newcomer.barrier();
-  expect(newcomer.state).toEqual(['before', 'updated', 'updated', 'rolled back', 'rolled back']);
-}, 120_000);
+    const newcomer = await opened(released.joinGroup({ ...old, invite }));
+    await newcomer.barrier();
+    expect(newcomer.state).toEqual(['before', 'updated', 'updated', 'rolled back', 'rolled back']);
+  },
+  120_000,
+);

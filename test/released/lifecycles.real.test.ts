@@ -41,6 +41,7 @@ const builds = {
   b5a8a54a: await importPackage('b5a8a54a'),
   '29316d1d': await importPackage('29316d1d'),
   fece9267: await importPackage('fece9267'),
+  f9bebdbc: await importPackage('f9bebdbc'),
 };
 const postgres = usePostgres();
 
@@ -100,6 +101,8 @@ describe.each([
   ['directory', '29316d1d', 'today'],
   ['directory', 'today', 'fece9267'],
   ['directory', 'fece9267', 'today'],
+  ['directory', 'today', 'f9bebdbc'],
+  ['directory', 'f9bebdbc', 'today'],
   ['postgres', 'today', 'today'],
 ] as const)('the %s store of e52f9690, with a server of %s and pages of %s', (kind, ofServer, ofPages) => {
   const build = builds[ofServer];
@@ -183,6 +186,8 @@ test.skipIf(!hasPostgres).each([
   ['b5a8a54a', 'today'],
   ['today', 'fece9267'],
   ['fece9267', 'today'],
+  ['today', 'f9bebdbc'],
+  ['f9bebdbc', 'today'],
 ] as const)('a process of %s writes through a process of %s, and then takes over', async (second, first) => {
   const url = await loadDump(extractStore('postgres'));
   const start = async (build: Package) => {

@@ -12,10 +12,10 @@ import { Workerd } from '../server/edge/workerd.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { unpackModules } from './released-package.ts';
 
-const buildOf = (release: '29316d1d' | 'fece9267') => (folder: string) =>
+const buildOf = (release: '29316d1d' | 'fece9267' | 'f9bebdbc') => (folder: string) =>
   join(unpackModules(release), folder, 'index.js');
 const current = (folder: string): string => resolve('src', folder, 'index.ts');
-const directions = (['29316d1d', 'fece9267'] as const).flatMap((release) => [
+const directions = (['29316d1d', 'fece9267', 'f9bebdbc'] as const).flatMap((release) => [
   { change: `an update from ${release}`, before: buildOf(release), after: current },
   { change: `a rollback to ${release}`, before: current, after: buildOf(release) },
 ]);
@@ -140,26 +140,33 @@ test('a suspended page has the attachment of 29316d1d, and resumes from it on th
 });
 
 const hostingIn = (module: string): Version => [module, 'hostingWorker({ hibernateAfterMs: 500 })'];
-const releasedHosting = hostingIn(buildOf('fece9267')('edge'));
 const currentHosting = hostingIn(current('server/edge'));
 
-test.each([
-  ['an update from', releasedHosting, currentHosting],
-  ['a rollback to', currentHosting, releasedHosting],
-])('a page of a hibernating hosting Worker resumes on the same socket after %s fece9267', async (_, before, after) => {
-  const workerd = await start(before, after);
-  const { host, sockets } = await countingPage();
-  onTestFinished(() => host.close());
-  const group = await host.create(list, signalingOf(await workerd.address('/signaling')));
-  await expect.poll(() => group.status().server?.isHosted).toBe(true);
-  await group.propose('milk');
-  await expect.poll(() => group.status().server, { timeout: 20_000 }).toMatchObject({ isHibernating: true });
-  const dialled = sockets.length;
-
-  await workerd.act('deploy');
-  expect(await group.propose('bread')).toBe(2);
-  expect(sockets).toHaveLength(dialled);
+const hostingDirections = (['fece9267', 'f9bebdbc'] as const).flatMap((release) => {
+  const releasedHosting = hostingIn(buildOf(release)('edge'));
+  return [
+    [`an update from ${release}`, releasedHosting, currentHosting] as const,
+    [`a rollback to ${release}`, currentHosting, releasedHosting] as const,
+  ];
 });
+
+test.each(hostingDirections)(
+  'a page of a hibernating hosting Worker resumes on the same socket after %s',
+  async (_, before, after) => {
+    const workerd = await start(before, after);
+    const { host, sockets } = await countingPage();
+    onTestFinished(() => host.close());
+    const group = await host.create(list, signalingOf(await workerd.address('/signaling')));
+    await expect.poll(() => group.status().server?.isHosted).toBe(true);
+    await group.propose('milk');
+    await expect.poll(() => group.status().server, { timeout: 20_000 }).toMatchObject({ isHibernating: true });
+    const dialled = sockets.length;
+
+    await workerd.act('deploy');
+    expect(await group.propose('bread')).toBe(2);
+    expect(sockets).toHaveLength(dialled);
+  },
+);
 
 test('a hosting Worker closes a signaling socket of 29316d1d, so that its page reconnects to the others', async () => {
   const workerd = await start(signalingIn(buildOf('29316d1d')), [current('server/edge'), 'hostingWorker()']);
