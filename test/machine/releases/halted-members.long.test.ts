@@ -168,31 +168,41 @@ describe('after a rollback of all voters', () => {
 });
 
 describe('with roles', () => {
-  test.each(['editor', undefined] as const)(
-    'C29 a removed user gets nothing from a halted tab with `may`: %s',
-    async (may) => {
-      const first = release('1', 1001, [], may && { may });
-      const next = release('a', 1002, [first], { may: 'editor' });
-      const { cluster, ann } = await open({ machine: first, members: 8, tabs: 2 });
-      const [, , bo = ann, , cy = ann, , di = ann, secondTab = ann] = cluster.members;
-      for (const tab of cluster.members) if (![ann, bo, cy, di].includes(tab)) await tab.close();
-      await upgrade(cluster, [ann, bo, di], next);
-      const user = di.group.me?.id ?? expect.fail();
-      await leave(cluster, di);
-      await cluster.wait(ann.group.users.remove(user));
-      await cluster.advance(3000);
-      const secret = ann.group.status().member.lastIndex + 1;
-      await ann.propose('secret');
-      await leave(cluster, bo, ann);
-      expect(cy.group.status().member.commit).toBeGreaterThanOrEqual(secret);
-      // A second tab has a new member id, which the configuration does not list as removed.
-      for (const tab of [di, secondTab]) {
-        await tab.reopen({ machine: may ? next : first });
-        await cluster.advance(10_000);
-        expect(tab.group.status().member.lastIndex).toBeLessThan(secret);
-      }
-    },
-  );
+  test.each([false, true])('C29 a tab without `may` gives a newcomer nothing (snapshot: %s)', async (hasSnapshot) => {
+    const withoutRoles = release('1', 1001);
+    const withRoles = release('a', 1002, [withoutRoles], { may: 'editor' });
+    const { cluster, ann } = await open({ machine: withRoles, members: 1 });
+    if (hasSnapshot) await cluster.wait(ann.group.snapshot());
+    await ann.reload({ machine: withoutRoles });
+    cluster.timeoutMs = 5000;
+    await expect(cluster.join({ machine: withoutRoles })).rejects.toThrow();
+    const newcomer = cluster.members[1] ?? expect.fail();
+    expect(newcomer.group.status().member.lastIndex).toBe(0);
+    for (const page of [ann, newcomer]) await page.reload({ machine: withRoles });
+    expect(await newcomer.propose('x', patiently)).toBe('a:x');
+  });
+
+  test('C29 a removed user gets nothing from a halted tab', async () => {
+    const { root: first, a: next } = fork({ may: 'editor' });
+    const { cluster, ann } = await open({ machine: first, members: 8, tabs: 2 });
+    const [, , bo = ann, , cy = ann, , di = ann, secondTab = ann] = cluster.members;
+    for (const tab of cluster.members) if (![ann, bo, cy, di].includes(tab)) await tab.close();
+    await upgrade(cluster, [ann, bo, di], next);
+    const user = di.group.me?.id ?? expect.fail();
+    await leave(cluster, di);
+    await cluster.wait(ann.group.users.remove(user));
+    await cluster.advance(3000);
+    const secret = ann.group.status().member.lastIndex + 1;
+    await ann.propose('secret');
+    await leave(cluster, bo, ann);
+    expect(cy.group.status().member.commit).toBeGreaterThanOrEqual(secret);
+    // A second tab has a new member id, which the configuration does not list as removed.
+    for (const tab of [di, secondTab]) {
+      await tab.reopen({ machine: next });
+      await cluster.advance(10_000);
+      expect(tab.group.status().member.lastIndex).toBeLessThan(secret);
+    }
+  });
 
   test('C29 a reader who became an editor after the halt takes over', async () => {
     const { root, a } = fork({ may: 'editor' });
