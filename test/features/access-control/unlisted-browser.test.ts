@@ -203,3 +203,25 @@ test('P44 an unlisted browser that can write alone is told so, and follows the r
   expect(await world.converge([ben, eve])).toEqual(['shared', 'ben', 'back']);
   expect(await eve.lost()).toEqual(['saved', 'alone']);
 });
+
+test('P44 two tabs that open the new link at once send both outboxes, and keep one copy', async () => {
+  const { tabs, ann, ben, eve, leave, invite, queue, stopped } = await lateJoiner({});
+  await leave(eve, ann);
+  await ben.continueAlone();
+  await queue();
+  const second = await eve.openTab(1);
+  const failure = second.propose('second', { timeoutMs: Infinity }).catch((error: unknown) => error);
+  await tabs.until(() => second.pending[0]?.isPersisted === true, 'the outbox');
+  await ben.open();
+  await stopped();
+  expect(await tabs.outcome(failure)).toMatchObject({ outcome: 'unknown' });
+  await invite(ben);
+  const groups = await Promise.all([eve.openTab(2), eve.openTab(3)]);
+  const isSettled = (group: typeof second): boolean => group.state.length === 4 || group.status().stopped !== null;
+  await tabs.until(() => groups.every(isSettled), 'both outboxes');
+  for (const group of groups) {
+    expect(group.status().stopped).toBeNull();
+    expect(group.state.toSorted()).toEqual(['ben', 'second', 'shared', 'waiting']);
+    expect(await tabs.outcome(group.listCopies())).toMatchObject([{ commands: ['saved'] }]);
+  }
+});

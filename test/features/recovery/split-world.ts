@@ -70,7 +70,9 @@ export class User {
   openTab(number: number): Promise<List> {
     const { tabs, machine, invite, options } = this.#world;
     const database = new MemoryDatabase(this.#identity, this.disk);
-    return tabs.outcome((this.#browser ?? expect.fail()).openOn(database, number).join(machine, invite, options));
+    return tabs.outcome(
+      (this.#browser ?? expect.fail()).openOn(database, number).join(machine, this.link ?? invite, options),
+    );
   }
 
   leave(): void {
