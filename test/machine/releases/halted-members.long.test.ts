@@ -264,6 +264,16 @@ describe('in one browser', () => {
     expect(await tab.propose('x')).toBe('a:x');
   });
 
+  test('C27 a halted tab without `may` gives the store to a tab of a group that was created with roles', async () => {
+    const withoutRoles = release('1', 1001);
+    const machine = release('a', 1002, [withoutRoles], { may: 'editor' });
+    const { ann: halted, bo: working } = await open({ machine, members: 2, tabs: 2 });
+    await working.close();
+    await halted.reload({ machine: withoutRoles });
+    await working.reopen();
+    expect(await working.propose('x')).toBe('a:x');
+  });
+
   test('C31 a tab reports the halt of a replica that never catches up, and keeps its state', async () => {
     const { root, a } = fork();
     const snapshots = { threshold: 4, trailingEntries: 0 };
