@@ -80,11 +80,15 @@ function withoutSecrets({ access: _, rooms: _rooms, keys: _keys, ...record }: Kn
 /** Describes a store and verifies its checksums. A corrupt store is described as far as it is readable. */
 export async function inspectStore(record: KnownRecord, records: RecordReader): Promise<StoreReport> {
   const problems: string[] = [];
-  const stored = await records.read();
+  const stored = await records.read().catch((error: unknown) => {
+    if (!(error instanceof RaftError) || error.code !== 'STORAGE_CORRUPT') throw error;
+    problems.push(error.message);
+    return null;
+  });
   let state: PersistentState | null = null;
   const reader = new StoredState();
   try {
-    state = reader.load(stored, Number.MAX_SAFE_INTEGER);
+    state = stored && reader.load(stored, Number.MAX_SAFE_INTEGER);
     if (state !== null) checkState(state);
   } catch (error) {
     problems.push(messageOf(error));

@@ -116,6 +116,24 @@ export function indexedDbError(what: string, cause: unknown): RaftError {
 }
 
 /**
+ * Rethrows the error of a read, as STORAGE_CORRUPT if the value is permanently unreadable. Chromium keeps a value above
+ * 64 KiB in a file of its own, which a disk cleaner can delete, and then reports `NotReadableError`. Versions 130 and
+ * 131 report `NotFoundError`, which otherwise means a missing object store. `UnknownError` and `DataError` can be
+ * transient, as when memory is low.
+ *
+ * Firefox 153 has such files from about 1 MiB, but reports their loss as a plain `UnknownError`. WebKit has none.
+ * Writes and openings do not use this function, because Gecko can map their I/O errors to `NotReadableError` too.
+ */
+export function rethrowReadError(cause: unknown): never {
+  const name = nameOf(cause);
+  const isMissingFile = name === 'NotFoundError' && String(cause).includes('large IndexedDB value');
+  if (name !== 'NotReadableError' && !isMissingFile) throw cause;
+  throw new RaftError('STORAGE_CORRUPT', `a value in IndexedDB is permanently unreadable (${String(cause)})`, {
+    cause,
+  });
+}
+
+/**
  * Runs `read` in a read-only transaction that is committed immediately, so that a frozen page cannot keep it open.
  * `read` must issue all of its requests synchronously.
  */
@@ -127,7 +145,7 @@ export function readAtOnce<Table extends StoreNames<Schema>, Result>(
   const transaction = database.transaction(table);
   const result = read(transaction.store);
   commitRead(transaction);
-  return result;
+  return result.catch(rethrowReadError);
 }
 
 /** Commits a read-only transaction. Failures surface through its requests, so a rejection of `done` is ignored. */

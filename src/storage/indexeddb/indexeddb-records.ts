@@ -19,6 +19,7 @@ import {
   type IdbDatabase,
   type Schema,
   readAtOnce,
+  rethrowReadError,
   transactionOptions,
   writeAtOnce,
 } from './indexeddb-connection.ts';
@@ -138,7 +139,7 @@ export class IndexedDbRecords implements RecordTables {
       table('entries').getAll(all),
       table('commands').getAllKeys(all),
       table('commands').getAll(all),
-    ]);
+    ]).catch(rethrowReadError);
     return {
       start,
       snapshots,

@@ -1,6 +1,6 @@
 /** A `KeyValueStore` on IndexedDB, which an application can wrap, for example to encrypt the values. */
 import { text } from '../../arguments.ts';
-import { indexedDbError } from '../indexeddb/indexeddb-connection.ts';
+import { indexedDbError, rethrowReadError } from '../indexeddb/indexeddb-connection.ts';
 import type { KeyValueStore } from './key-value-store.ts';
 
 const table = 'values';
@@ -36,7 +36,7 @@ export async function openIndexedDbStore(name: string): Promise<KeyValueStore> {
   });
   const values = (): IDBObjectStore => database.transaction(table).objectStore(table);
   return {
-    get: (key) => resultOf(values().get(key) as IDBRequest<Uint8Array | undefined>),
+    get: (key) => resultOf(values().get(key) as IDBRequest<Uint8Array | undefined>).catch(rethrowReadError),
     keys: async (from, to) =>
       from < to ? ((await resultOf(values().getAllKeys(IDBKeyRange.bound(from, to, false, true)))) as string[]) : [],
     write: (changes) =>

@@ -104,6 +104,7 @@ test.each([{ group: otherGroup }, { member: 'no id' }])('a group record with %j 
 
 test.each([
   ['DataCloneError', 'NOT_SUPPORTED'],
+  ['NotReadableError', 'STORAGE_FAILED'],
   ['QuotaExceededError', 'QUOTA_EXCEEDED'],
 ])('a %s while storing the host keys fails with %s', async (error, code) => {
   failNextAdd(error);
@@ -134,4 +135,28 @@ test('a reconnection that exceeds the quota does not fail later actions', async 
   const count = (): Promise<number> => connection.use('counting', (database) => database.count('groups'));
   expect(await codeOf(count())).toBe('QUOTA_EXCEEDED');
   expect(await count()).toBe(0);
+});
+
+const largeValue = 'Failed to read large IndexedDB value';
+
+test.each([
+  ['NotReadableError', 'Data lost due to missing file', 'STORAGE_CORRUPT'],
+  ['NotFoundError', largeValue, 'STORAGE_CORRUPT'],
+  ['NotFoundError', 'No such object store', 'STORAGE_FAILED'],
+  ['DataError', largeValue, 'STORAGE_FAILED'],
+  ['UnknownError', largeValue, 'STORAGE_FAILED'],
+])('a read that keeps ending in %s (%s) fails with %s', async (error, message, code) => {
+  const records = new IndexedDbRecords(await IndexedDbConnection.open(name, { retryPausesMs: [0] }), group, 'strict');
+  // idb passes this promise on, in place of the one that it makes from a request.
+  vi.spyOn(IDBObjectStore.prototype, 'getAll').mockRejectedValue(new DOMException(message, error));
+  expect(await codeOf(records.read())).toBe(code);
+  expect(await codeOf(records.claim(Uint8Array.of(1)))).toBe(code);
+  expect(await codeOf(records.chunks(0, 0, 1))).toBe(code);
+});
+
+test('a transient failure to read a large value is retried', async () => {
+  const records = (await IndexedDbDatabase.open(name)).records(group);
+  await records.commit([journal(1, 7)]);
+  vi.spyOn(IDBObjectStore.prototype, 'getAll').mockRejectedValueOnce(new DOMException(largeValue, 'UnknownError'));
+  expect((await records.read()).hardStates).toEqual([[1, Uint8Array.of(7)]]);
 });
