@@ -16,6 +16,9 @@ export interface GroupCopy<Command> {
    * commands, and those that an outbox has sent again since.
    */
   readonly commands: readonly Command[];
-  /** False if `commands` may lack some, for example because they were compacted. The copy's state has their effects. */
+  /**
+   * False if `commands` may lack some, for example because they were compacted, or need another machine version. The
+   * copy's state has their effects, unless the copy halts.
+   */
   readonly isComplete: boolean;
 }

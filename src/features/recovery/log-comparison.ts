@@ -1,6 +1,6 @@
 /** Finds the commands that a member lacks in comparison with the cloned or recovered replica that it replaces (I4). */
 import type { Entry } from '../../core/types.ts';
-import type { SessionId } from '../../machine/log-command.ts';
+import { decodeCommand, type SessionId } from '../../machine/log-command.ts';
 import { isUnapplied } from '../../machine/replicated-machine.ts';
 import type { LogEntry, LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
@@ -48,6 +48,12 @@ export function lostIds(
   return missingIds({ sessions, entries }, (session) => machine.lastOf(session));
 }
 
+/** Returns whether an entry has a command of the application, of any machine version. */
+function hasCommand(entry: Entry): boolean {
+  const proposal = proposalIn(entry);
+  return proposal !== null && decodeCommand({ decode: (body) => body }, proposal.payload) !== null;
+}
+
 /** Returns the result of `missingCommands` in the form in which the retained log's record stores it. */
 export function lostEntries(
   { components: { machine } }: Member<unknown, never, unknown>,
@@ -63,7 +69,10 @@ export function lostEntries(
     const firstMissing = machine.lastOf(session as SessionId) + 1;
     return firstMissing > last || logged.has(`${session}#${firstMissing}`);
   });
-  return { indexes: missing.filter(({ command }) => command !== null).map(({ index }) => index), isComplete };
+  // This includes commands that the running code cannot decode, as after a rollback. A later deployment can list them.
+  const missingIndexes = new Set(missing.map(({ index }) => index));
+  const lost = entries.filter((entry) => missingIndexes.has(entry.index) && hasCommand(entry));
+  return { indexes: lost.map(({ index }) => index), isComplete };
 }
 
 /** An object, so that a mutant of the simulated year can replace the comparison. */

@@ -1,6 +1,8 @@
 /** Which stored records `listCopies` reports. `split.long.test.ts` has the commands in them. */
 import { expect, test } from 'vitest';
+import { z } from 'zod';
 import type { GroupId } from '../../../src/ids.ts';
+import { defineMachine } from '../../../src/machine/reducer.ts';
 import type { GroupRecord } from '../../../src/storage/database.ts';
 import { SplitWorld } from './split-world.ts';
 
@@ -33,4 +35,38 @@ test("I4 lists only this group's copies that have been compared, and says which 
     { id: id('b'), commands: [], isComplete: false },
     { id: id('c'), commands: [], isComplete: false },
   ]);
+});
+
+test('I4 a copy that rolled-back code has compared is incomplete, until the next deployment lists its commands', async () => {
+  const rules = {
+    name: 'list',
+    initial: [] as string[],
+    apply: (state: string[], command: string) => ({ state: [...state, command], result: 0 }),
+  };
+  const first = defineMachine({ ...rules, command: z.string().refine((text): boolean => text !== 'upgraded') });
+  const next = defineMachine({
+    ...rules,
+    version: 2,
+    previous: first,
+    migrate: (state) => state,
+    migrateCommand: (command) => command,
+  });
+  const world = new SplitWorld({ machine: first });
+  const { tabs } = world;
+  const [creator = expect.fail(), ann = expect.fail()] = await world.meet(['ann']);
+  await tabs.outcome((await creator.open(next)).upgrade());
+  await creator.write('upgraded');
+  await tabs.pass(1000);
+  creator.leave();
+  await ann.continueAlone();
+  await creator.open();
+  await ann.open();
+  await tabs.until(() => creator.group.status().stopped !== null, 'the creator to step down');
+  await creator.open();
+  await tabs.until(async () => (await creator.group.listCopies()).length > 0, 'the copy');
+  expect(await tabs.outcome(creator.group.listCopies())).toMatchObject([{ commands: ['last'], isComplete: false }]);
+
+  await creator.open(next);
+  const copies = await tabs.outcome(creator.group.listCopies());
+  expect(copies).toMatchObject([{ commands: ['last', 'upgraded'], isComplete: true }]);
 });
