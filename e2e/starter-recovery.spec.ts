@@ -1,7 +1,21 @@
 /** "Continue without" in the starter: splits, and the changes that a recovery drops. */
 import type { Locator, Page } from 'playwright/test';
 import { expect } from './fixtures.ts';
-import { add, button, cards, leaveInTurn, linkOf, newTab, starterTest, status, type Visit } from './starter.ts';
+import {
+  add,
+  button,
+  cards,
+  dragTo,
+  drop,
+  leaveInTurn,
+  linkOf,
+  newTab,
+  region,
+  starterTest,
+  storedCopies,
+  status,
+  type Visit,
+} from './starter.ts';
 
 const test = starterTest();
 test.describe.configure({ timeout: 300_000 });
@@ -131,4 +145,55 @@ test('an edit of a removed card returns only if it is ticked, and a full column 
   await button(annAgain, 'Add to the board').click();
   await expect(cards(ben, 'To do')).toHaveText(['Lost']);
   await expect(offer(annAgain)).toBeHidden();
+});
+
+/** Ann and Ben share a card. She works on alone, he continues without her, and she returns. */
+async function workApart(visit: Visit, hers: (ann: Page) => Promise<void>, his?: (ben: Page) => Promise<void>) {
+  const ann = await visit('Ann');
+  await add(ann, 'To do', 'Pack');
+  const address = ann.url();
+  const ben = await visit('Ben', await linkOf(ann));
+  await expect(cards(ben, 'To do')).toHaveText(['Pack']);
+  await ben.goto('about:blank');
+  await hers(ann);
+  await saved(ann);
+  await ann.reload();
+  await saved(ann);
+  await ann.goto('about:blank');
+  await ben.goto(address);
+  await continueAlone(ben);
+  await his?.(ben);
+  await ann.goto(address);
+  await button(ann, 'Open again').click();
+  return { ann, ben };
+}
+
+test('a copy with nothing to offer stays until its user deletes it @long', async ({ visit }) => {
+  const { ann } = await workApart(visit, async (page) => {
+    await add(page, 'To do', 'Cook');
+    await button(page, 'Remove Cook').click();
+  });
+  await expect(region(ann, 'Kept copy')).toContainText('nothing in it to add');
+  await ann.reload();
+  await button(ann, 'Delete the copy').click();
+  expect(await storedCopies(ann)).toBe(1);
+  await button(ann, 'Delete').click();
+  await expect.poll(() => storedCopies(ann)).toBe(0);
+});
+
+test('a copy outlasts a refusal of its change, and is deleted once the board has that change @long', async ({
+  visit,
+}) => {
+  const move = (page: Page): Promise<void> => dragTo(page, 'Pack', 'Doing').then(() => drop(page));
+  const others = ['One', 'Two', 'Three'];
+  const { ann, ben } = await workApart(visit, move, (page) => add(page, 'Doing', ...others));
+  await expect(cards(ann, 'Doing')).toHaveCount(3);
+  await button(ann, 'Add to the board').click();
+  await expect(ann.getByText('“Doing” is full')).toBeVisible();
+  await expect(offer(ann)).toBeVisible();
+  await ann.reload();
+  await expect(offer(ann)).toContainText('Move “Pack”');
+  for (const text of others) await button(ben, `Remove ${text}`).click();
+  await move(ben);
+  await expect.poll(() => storedCopies(ann)).toBe(0);
 });

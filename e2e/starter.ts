@@ -115,3 +115,19 @@ export async function leaveInTurn(ann: Page, ben: Page, column: string, text: st
   await expect(button(tab, 'Continue without Ann')).toBeVisible();
   return tab;
 }
+
+/** Counts the copies that recoveries have left in a browser's databases, whether or not the page shows them. */
+export function storedCopies(page: Page): Promise<number> {
+  return page.evaluate(async () => {
+    const resultOf = <Result>(request: IDBRequest<Result>): Promise<Result> =>
+      new Promise((resolve) => request.addEventListener('success', () => resolve(request.result)));
+    let count = 0;
+    for (const { name = '' } of await indexedDB.databases()) {
+      const database = await resultOf(indexedDB.open(name));
+      const records: unknown[] = await resultOf(database.transaction('groups').objectStore('groups').getAll());
+      count += records.filter((record) => record instanceof Object && 'origin' in record).length;
+      database.close();
+    }
+    return count;
+  });
+}

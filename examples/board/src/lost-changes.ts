@@ -1,6 +1,6 @@
 /** Compares the shared board with a copy that a recovery has left in this browser. */
 import type { GroupCopy } from 'flotilla';
-import { type Board, columnIds, columnRules, type Command } from './board.ts';
+import { type Board, columnIds, columnRules, type Command, findCard } from './board.ts';
 
 /** A change that the copy has and the board lacks. It is doubtful if it could undo what somebody else has done. */
 export type LostChange = { command: Command; label: string; isDoubtful: boolean };
@@ -62,4 +62,21 @@ export function lostChanges(board: Board, copy: Board, { commands, isComplete }:
   }
   // A move can be refused, and only the notice of the last change stays on the screen.
   return changes.toSorted((a, b) => Number(a.command.op === 'move') - Number(b.command.op === 'move'));
+}
+
+/**
+ * Whether the board shows the effect of every command that it had lost. An empty result of `lostChanges` does not prove
+ * that: it ignores the order of cards, and any command or field that you add.
+ */
+export function hasEveryCommand(board: Board, copy: Board, { commands, isComplete }: GroupCopy<Command>): boolean {
+  function has(command: Command) {
+    if (command.op === 'rename') return board.title === command.title;
+    if (!('id' in command)) return false;
+    const found = findCard(board.columns, command.id);
+    if (!found) return command.op === 'remove';
+    if (JSON.stringify(found.card) !== JSON.stringify(findCard(copy.columns, command.id)?.card)) return false;
+    if (command.op === 'move') return found.column === command.to && found.before === command.before;
+    return (command.op === 'add' || command.op === 'edit') && found.card.text === command.text;
+  }
+  return isComplete && commands.every(has);
 }
