@@ -49,7 +49,7 @@ function mayChangeAccess(team: Team): boolean {
 }
 
 /** Fails the run if the browser receives anything that follows `lastIndex` in the log. */
-function shutOut({ report }: Team, browser: WatchedBrowser, who: string, lastIndex: Index): void {
+export function shutOut({ report }: Team, browser: WatchedBrowser, who: string, lastIndex: Index): void {
   browser.onMessage = (message) => {
     const index = revealedIndex(message);
     if (index <= lastIndex) return;

@@ -3,7 +3,7 @@
  * depends on those halted tabs. No other fault occurs, so each situation can demand a write while users are away.
  */
 import { isJoint } from '../../../src/core/configuration.ts';
-import { removeUser, revokeLinks } from './access.ts';
+import { removeUser, revokeLinks, shutOut } from './access.ts';
 import type { ReleaseStep } from './steps.ts';
 import type { Team } from './team.ts';
 import type { Visit } from './visit.ts';
@@ -109,14 +109,19 @@ function visitAfter(exclude: (team: Team) => Promise<boolean>): ReleaseStep['tak
     const writer = dice.pick(team.working);
     if (writer !== undefined) await team.expectToWrite(writer, 'after a change of access');
     await scheduler.sleep(500);
-    for (const visit of team.working) visit.close('leaves');
     const outsider = team.outsiders.find((browser) => !before.includes(browser));
     if (outsider === undefined) return false;
+    const { working } = team;
+    for (const visit of working) visit.close('leaves');
+    // Code without `may` accepts every link.
+    const rolledBack = project.first.hasMay
+      ? []
+      : working.slice(0, 1).map(({ browser }) => team.load(browser, project.first));
     for (const build of [team.deployed, dice.pick(project.builds)]) {
       team.load(outsider, build);
       await scheduler.sleep(reactMs);
     }
-    for (const visit of team.visitsOf(outsider)) visit.close('leaves');
+    for (const visit of [...team.visitsOf(outsider), ...rolledBack]) visit.close('leaves');
     return true;
   };
 }
@@ -138,7 +143,10 @@ async function joinDuringRollback(team: Team): Promise<boolean> {
   if (!deployed.hasMay || team.accessChange !== null) return false;
   const rolledBack = working.map((visit) => team.reload(visit, project.first));
   const newcomer = team.load(await team.newBrowser(), dice.chance(0.7) ? project.first : deployed);
+  // Without a server, nobody can admit it meanwhile.
+  if (team.server === null) shutOut(team, newcomer.browser, 'who was never admitted', 0);
   await scheduler.sleep(2 * reactMs);
+  newcomer.browser.onMessage = () => undefined;
   for (const visit of [newcomer, ...rolledBack]) visit.close('leaves');
   return true;
 }
