@@ -63,7 +63,43 @@ const mutants: readonly Omit<ServerMutant, 'focus'>[] = [
     name: 'halted-tab-keeps-lock',
     bug: 'a halted primary tab blocks a tab that has the release',
     breaks: ['liveness'],
-    edits: [{ file: 'src/features/tabs/tab-failover.ts', right: 'candidates.length > 0', wrong: 'false' }],
+    edits: [{ file: 'src/features/tabs/store-order.ts', right: 'hasHalted ? 0 : version', wrong: 'version' }],
+  },
+  {
+    name: 'halted-voter-never-leads',
+    bug: 'a halted voter neither campaigns nor takes the vote of a departing leader',
+    breaks: ['liveness'],
+    edits: [
+      {
+        file: 'src/member/driver.ts',
+        right: 'raft.becomeCaretaker();',
+        wrong: 'raft.becomeCaretaker(); raft.standAside();',
+      },
+    ],
+  },
+  {
+    name: 'halted-relay-drops',
+    bug: 'a halted member drops the commands that it should relay',
+    breaks: ['liveness'],
+    edits: [{ file: 'src/member/peer-services.ts', right: ' || raft.mayPassOn(message.from)', wrong: '' }],
+  },
+  {
+    name: 'halted-member-serves-all',
+    bug: 'a halted member sends its log to browsers outside its configuration',
+    breaks: ['rights'],
+    edits: [{ file: 'src/host/stale-permissions.ts', right: '!dataKinds.has(message.kind)', wrong: 'true' }],
+  },
+  {
+    name: 'halt-hidden',
+    bug: 'a tab does not report the halt of a replica that is not visible yet',
+    breaks: ['no-silent-failure'],
+    edits: [{ file: 'src/host/replica-switch.ts', right: 'applier.halt(haltReason);', wrong: '' }],
+  },
+  {
+    name: 'halt-not-announced',
+    bug: 'followers take a halted leader for a working one',
+    breaks: ['no-silent-failure'],
+    edits: [{ file: 'src/member/peer-services.ts', right: 'this.haltNotices.send();', wrong: '' }],
   },
 ];
 
