@@ -8,7 +8,8 @@ import {
   type AdmissionGateInit,
   type AdmissionMember,
 } from '../../../src/features/access-control/admission-gate.ts';
-import { readToken, writeToken } from '../../../src/features/access-control/admission-token.ts';
+import { readToken } from '../../../src/features/access-control/admission-token.ts';
+import { writeToken } from '../../../src/features/access-control/token-fields.ts';
 import { ChangeSignal } from '../../../src/features/access-control/change-signal.ts';
 import { hostSigner, type HostSigner, makeIdentity } from '../../../src/identity/host-keys.ts';
 import type { InviteKey, GroupSecret } from '../../../src/identity/stored-keys.ts';

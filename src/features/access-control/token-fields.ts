@@ -1,0 +1,43 @@
+/** The fields of an admission token, and their encoding. Every page has this file, and no other part of the token. */
+import { toBase64Url } from '../../encoding/base64url.ts';
+import { encode } from '../../encoding/msgpack.ts';
+import type { Generation } from '../../identity/group-generation.ts';
+import type { GroupId, HostId } from '../../ids.ts';
+import type { Operation, SecretName } from './table/operations.ts';
+
+export type JoinOperation = Extract<Operation, { kind: 'join' }>;
+
+/** A summary of a generation. It is only the sender's claim, so it never grants access or replaces a member. */
+export interface RecoveryCounts {
+  readonly total: number;
+  /** The number of recoveries up to the last one that was forced without access control. */
+  readonly unsigned: number;
+}
+
+export interface TokenFields {
+  readonly key: Uint8Array;
+  readonly signature: Uint8Array;
+  readonly join: Pick<JoinOperation, 'invite' | 'proof'> | null;
+  /** The hash of the sender's latest group secret. The sender asks its peers to prove that they know this secret. */
+  readonly last: SecretName | null;
+  /** Proof that the sender knows the latest secret of the host that it is responding to, or null. */
+  readonly proof: Uint8Array | null;
+  /** Zero in the tokens of earlier releases, which also ignore these trailing fields. */
+  readonly recoveries: RecoveryCounts;
+  /** A second invite, to try if the group refuses `join`. Earlier releases ignore it. */
+  readonly fallback: TokenFields['join'];
+}
+
+/** Returns what a browser signs to show that `linkHost` is one of its tabs. */
+export const tokenStatement = (group: GroupId, linkHost: HostId): Uint8Array =>
+  encode(['flotilla pass', group, linkHost]);
+
+export function countRecoveries(generation: Generation): RecoveryCounts {
+  return { total: generation.length, unsigned: generation.findLastIndex(({ proof }) => proof === undefined) + 1 };
+}
+
+export function writeToken({ key, signature, join, last, proof, recoveries, fallback }: TokenFields): string {
+  const { total, unsigned } = recoveries;
+  const fields = [key, signature, join && [join.invite, join.proof], last, proof, total, unsigned];
+  return toBase64Url(encode(fallback === null ? fields : [...fields, [fallback.invite, fallback.proof]]));
+}
