@@ -414,7 +414,7 @@ export class Mesh implements Connector {
     if (host === this.#deps.identity.id || (path.kind === 'mesh' && path.host !== host)) return;
     const gate = this.#gateOf(path);
     const deliver = (): void => this.#handleSignalingMessage(path, from, message, isForUs);
-    // A tab whose code has no `may` has no token. It needs a link to give up the store (C27), and the admission to the
+    // A tab without `may` may have no token. It needs a link to give up the store (C27), and the admission to the
     // group still checks the key of its browser.
     const isTabWithoutToken = path.kind === 'tab' && message.kind === 'hello' && message.pass === undefined;
     if (gate === null || isTabWithoutToken) {

@@ -182,6 +182,20 @@ describe('with roles', () => {
     expect(await newcomer.propose('x', patiently)).toBe('a:x');
   });
 
+  test.each([
+    ['without `may`', false, release('1', 1001)],
+    ['without `may`', true, release('1', 1001)],
+    ['of another branch', true, fork({ may: 'editor' }).b],
+  ])('C28 voters that reload with code %s still vote (snapshot: %s)', async (_, hasSnapshot, wrong) => {
+    const { cluster, ann, bo, cy } = await open({ machine: fork({ may: 'editor' }).a });
+    await cluster.untilConverged();
+    if (hasSnapshot) for (const page of [ann, bo]) await cluster.wait(page.group.snapshot());
+    for (const page of [ann, bo]) await page.crash();
+    await cluster.advance(5000);
+    for (const page of [ann, bo]) await page.reopen({ machine: wrong });
+    expect(await cy.propose('x', patiently)).toBe('a:x');
+  });
+
   test('C29 a removed user gets nothing from a halted tab', async () => {
     const { root: first, a: next } = fork({ may: 'editor' });
     const { cluster, ann } = await open({ machine: first, members: 8, tabs: 2 });
