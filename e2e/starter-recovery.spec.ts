@@ -67,6 +67,7 @@ test('a split lasts across reloads, and ends with every card once, also for a th
   await expect(status(other)).toContainText('separate');
   await other.screenshot({ path: info.outputPath('split.png') });
   await survivor.goto(address);
+  await expect(button(survivor, 'Dismiss')).toBeVisible();
 
   await button(other, 'Join the shared board').click();
   await Promise.all([button(other, 'Join').click(), button(survivor, 'Dismiss').click()]);
