@@ -89,6 +89,7 @@ function withOwner(): { readonly table: AccessTable; readonly member: Asked; rea
     isEmpty: false,
     configuration: bootstrapConfiguration([]),
     hasQuorum: true,
+    halted: null,
     time: 0,
     table,
     read: readAtOnce,
@@ -109,6 +110,7 @@ const nobody: Asked = {
   isEmpty: true,
   configuration: bootstrapConfiguration([]),
   hasQuorum: false,
+  halted: null,
   time: null,
   table: null,
   read: readAtOnce,
@@ -118,6 +120,20 @@ const withInvite = (browser: HostSigner, by: InviteKey = key): Side =>
   side(browser, nobody, { invite: () => inviteKeys(group, by), hasPeople: true });
 const requestAdmission = async (outside: Side, { door }: Side) =>
   door.check(outside.links, await outside.door.createToken());
+
+test('C29 a member without a log does not admit a peer without a token, which it could add once it leads', async () => {
+  const { door } = withInvite(guest);
+  expect(await door.check(side(owner, nobody).links, undefined)).not.toBeNull();
+});
+
+test('C28 a member that has halted before its table began does not look like a newcomer', async () => {
+  const id = `${owner.id}.a` as NodeId;
+  const halted = new RaftError('UPGRADE_REQUIRED', 'the release is missing');
+  const configuration = bootstrapConfiguration([id]);
+  const member = { ...nobody, id, isEmpty: false, halted, configuration, table: new AccessTable() };
+  const voter = side(owner, member, { invite: () => inviteKeys(group, key), hasPeople: true });
+  expect(await requestAdmission(voter, withInvite(guest))).toBeNull();
+});
 
 test('a new browser is admitted with an invite, and afterwards by its device key', async () => {
   const { table, inside } = withOwner();
