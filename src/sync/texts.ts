@@ -1,0 +1,250 @@
+/** Every text that the sync status shows, and its English wording. */
+import { RaftError } from '../errors.ts';
+import type { GroupStatus, Waiting } from '../group/status.ts';
+import type { PendingUpgrade } from '../group/versions.ts';
+
+/** A step that needs a confirmation: its button, the paragraphs of its dialog, and the button that confirms it. */
+export type SyncQuestion = readonly [button: string, ...paragraphs: string[], confirmation: string];
+
+/** Accessible names by kind (`update`, `size`, `waiting`, `lost`, `refused`, `result`), and the button `close`. */
+export type SyncLabels = Readonly<Record<string, string>>;
+
+/** What is not saved. No change is counted twice. */
+export interface UnsavedCounts {
+  /** The changes that this tab is sending. */
+  readonly pending: number;
+  /** The changes that this browser's other tabs are sending. */
+  readonly elsewhere: number;
+  /** The changes that wait for an upgrade or a deployment. */
+  readonly waiting: number;
+  /** The changes that were refused, or whose outcome is unknown. */
+  readonly refused: number;
+  /** The copies that may have changes which a recovery has dropped. */
+  readonly lost: number;
+  /** The drafts and edited fields of this page. */
+  readonly fields: number;
+}
+
+/** The texts of the sync status. A translation of this type is complete. Texts of later releases will be optional. */
+export interface SyncTexts {
+  /** Merged with the English labels. */
+  readonly labels: SyncLabels;
+
+  /** The status line. `problems` are results of `split`, `problem`, `replayDiffers` and `askOwner`. */
+  readonly status: (problems: readonly string[], unsaved: UnsavedCounts) => string;
+  /** The status line while the group opens, or its kept changes are read. */
+  readonly opening: (waiting: Waiting | null) => string;
+  /** Called while `status.problem` is set. Translate by `status.cause`, with a general sentence for the rest. */
+  readonly problem: (status: GroupStatus) => string;
+  /** Any failure, also in a dialog. Translate by `code`; the `userMessage` of REJECTED is your reducer's own. */
+  readonly error: (error: unknown) => string;
+  /** Two sides have each continued alone. */
+  readonly split: (isSurvivor: boolean) => string;
+  /** The stored commands have given another state than before. */
+  readonly replayDiffers: string;
+  /** Replaces a way out that this user's role does not allow. */
+  readonly askOwner: string;
+  /** The group is near or above its server's size limit. */
+  readonly size: (percent: number) => string;
+
+  /** Quoted for a command that `describe` has no words for. */
+  readonly someChange: string;
+  /** A refused change. */
+  readonly refused: (reason: string) => string;
+  /** A pending change that the optimistic state refuses. */
+  readonly unlikely: (reason: string) => string;
+  /** A change whose outcome is unknown. */
+  readonly unsure: string;
+  /** A change that waits for an upgrade. */
+  readonly waits: string;
+  /** The reason for a change that another release has written. */
+  readonly outdated: string;
+  /** An erasure has deleted kept changes or drafts. */
+  readonly erased: string;
+  /** Labels the text that only a blocked page's memory has. */
+  readonly unstored: string;
+
+  /** A copy whose changes are all listed. */
+  readonly lost: string;
+  /** A copy whose oldest changes cannot be listed. */
+  readonly lostInPart: string;
+  /** A copy that this code cannot read. */
+  readonly lostUnreadable: string;
+  /** A copy in which the application finds no missing change. */
+  readonly lostNothing: string;
+  /** Beside a lost change that starts unticked. */
+  readonly doubtful: string;
+  /** The user has ticked no lost change. */
+  readonly nothingTicked: string;
+
+  /** Whom an upgrade waits for. */
+  readonly upgrade: (upgrade: PendingUpgrade) => string;
+  /** This page has newer rules, but the group is another site's. */
+  readonly otherSite: string;
+  /** A halted page is asking the site for another build. */
+  readonly checking: string;
+  /** The site has another build. */
+  readonly available: string;
+  /** A reload has ended in the same build. */
+  readonly notLoaded: string;
+  /** A peer has newer code, which the site does not have. */
+  readonly behindNone: string;
+  /** A peer has newer code, and the site does not answer. */
+  readonly behindOffline: string;
+  /** This page has halted, and the site has no other build. */
+  readonly haltedNone: string;
+  /** This page has halted, and the site does not answer. */
+  readonly haltedOffline: string;
+  /** Asked before a reload that would lose input. */
+  readonly confirmReload: string;
+
+  /** The button that sends a failed change again. `command` is undefined if this code cannot read it. */
+  readonly retry: (command: unknown) => string;
+  /** The button that deletes a kept change. */
+  readonly discard: string;
+  /** The button that ends the notice of a split on the surviving side. */
+  readonly dismiss: string;
+  /** The button that closes an error or a result. */
+  readonly ok: string;
+  /** The button that reloads the page. */
+  readonly reload: string;
+  /** The button that opens a stopped group. */
+  readonly reopen: string;
+  /** The button that sends the ticked lost changes. */
+  readonly addLost: string;
+
+  /** Continuing without missing browsers. `name` is null unless exactly one is missing, and has a name. */
+  readonly recover: (name: string | null) => SyncQuestion;
+  /** Continuing after the server has lost the group. */
+  readonly recoverHere: SyncQuestion;
+  /** Joining the surviving side of a split. */
+  readonly join: SyncQuestion;
+  /** Copying a group that its server has deleted. */
+  readonly copy: SyncQuestion;
+  /** Deleting a copy. */
+  readonly discardLost: SyncQuestion;
+}
+
+const changes = (count: number): string => `${count} unsaved ${count === 1 ? 'change' : 'changes'}`;
+
+function statusLine(problems: readonly string[], counts: UnsavedCounts): string {
+  const { pending, elsewhere, waiting, refused, lost, fields } = counts;
+  const parts = [
+    pending > 0 && changes(pending),
+    elsewhere > 0 && `${changes(elsewhere)} in another tab`,
+    waiting > 0 && `${changes(waiting)} waiting for an update of the app`,
+    refused > 0 && `${changes(refused)} to review`,
+    lost > 0 && 'earlier changes to review',
+    fields > 0 && 'unsaved text in a field',
+  ];
+  const unsaved = parts.filter(Boolean).join(', ');
+  const problem = problems.join('; ');
+  if (problem) return unsaved ? `${problem} (${unsaved})` : problem;
+  if (pending > 0) return 'Saving…';
+  return unsaved ? `You have ${unsaved}` : 'All changes are saved';
+}
+
+function errorSentence(error: unknown): string {
+  if (!(error instanceof RaftError)) return 'Something went wrong on this page.';
+  return error.issues?.[0]?.message ?? error.userMessage;
+}
+
+function englishTexts(noun: string): SyncTexts {
+  return {
+    labels: {
+      update: `Update of the ${noun}`,
+      size: `Size of the ${noun}`,
+      waiting: `Waiting changes to the ${noun}`,
+      lost: `Lost changes to the ${noun}`,
+      refused: `Refused changes to the ${noun}`,
+      result: `Results of changes to the ${noun}`,
+      close: 'Close',
+    },
+
+    status: statusLine,
+    opening: (waiting) => waiting?.reason ?? 'Opening…',
+    problem: ({ problem }) => problem ?? '',
+    error: errorSentence,
+    split: (isSurvivor) =>
+      isSurvivor
+        ? `Somebody has continued on a separate version of this ${noun}, and is asked to join this one`
+        : `This ${noun} is separate from the shared one, so the others do not get your changes`,
+    replayDiffers: `This ${noun} differs from what was saved here before: check it, and tell the people who run this site`,
+    askOwner: `if this lasts, ask an owner of this ${noun} for help`,
+    size: (percent) =>
+      `This ${noun} is ${percent > 100 ? 'full' : `${percent}% full`}. Delete something, or start a new ${noun}. The server does not save a full ${noun}.`,
+
+    someChange: 'A change',
+    refused: (reason) => `Not saved: ${reason}`,
+    unlikely: (reason) => `Will probably be refused: ${reason}`,
+    unsure: 'This may have been saved. Check before you try again.',
+    waits: 'Will be saved when the update is complete.',
+    outdated: 'This needs another version of the app.',
+    erased: `The history of this ${noun} was erased, and with it your earlier unsaved changes.`,
+    unstored: 'This browser could not store your unsaved text, so copy it now:',
+
+    lost: `This browser has changes that the shared ${noun} lacks. Those that you leave unticked are deleted.`,
+    lostInPart: `This browser has changes that the shared ${noun} lacks. The oldest cannot be listed, and stay stored.`,
+    lostUnreadable: `This browser may have changes that the shared ${noun} lacks. They stay stored until a version of the app can read them.`,
+    lostNothing: `This browser has kept an earlier copy of this ${noun}. None of its changes seems to be missing.`,
+    doubtful: 'Somebody else may have added, changed or removed this.',
+    nothingTicked: 'Tick the changes that you want to add.',
+
+    upgrade: ({ userMessage }) => `${userMessage} Until then, the ${noun} keeps its earlier rules and limits.`,
+    otherSite: `This ${noun} belongs to another site, so it keeps that site's rules and limits.`,
+    checking: 'Looking for another version of the app…',
+    available: 'A newer version is available. Reload the page to get it.',
+    notLoaded: 'A newer version has not loaded yet. This page keeps trying.',
+    behindNone: 'Another page has a version that this site does not offer now. You can keep working.',
+    behindOffline: 'Another page has a newer version, but this page cannot reach the site to get it.',
+    haltedNone: `This ${noun} needs a version of the app that this site does not offer now. Nothing is lost: this page will continue by itself after the next update.`,
+    haltedOffline: `This ${noun} needs another version of the app, but the site cannot be reached. This page keeps trying.`,
+    confirmReload: 'This browser has not stored all of your changes. Reload, and lose them?',
+
+    retry: () => 'Try again',
+    discard: 'Discard',
+    dismiss: 'Dismiss',
+    ok: 'OK',
+    reload: 'Reload',
+    reopen: 'Open again',
+    addLost: `Add to the ${noun}`,
+
+    recover: (name) => [
+      `Continue without ${name ?? 'them'}`,
+      `The missing browsers may have saved changes that this one has not seen. If you continue, the ${noun} loses those changes. Your own changes are kept.`,
+      'If the missing browsers return, their users are offered to add their changes again. If they never return, their changes are gone, and what they removed is back.',
+      'If somebody else also continues before you meet, there are two separate versions. One of you is then asked to join the other, and can add their changes there.',
+      `If they can open the ${noun} once more, wait for that: nothing is lost then.`,
+      'Continue, and accept the loss',
+    ],
+    recoverHere: [
+      'Continue from this browser',
+      `The site's owner may be able to restore this ${noun} from a backup. If you can, ask them, and wait: this browser keeps your changes meanwhile.`,
+      `If you continue now, the ${noun} loses the changes that this browser has not seen. Users who have such changes are offered to add them again. Agree with the others on who continues: it should be the person who used it last.`,
+      'Continue, and accept the loss',
+    ],
+    join: [
+      `Join the shared ${noun}`,
+      `Two people have each continued without the other, so there are two versions of this ${noun}.`,
+      'If you join, this browser switches to the shared version as soon as somebody who has it is online. Nothing is deleted: you then see what that version lacks, and can add it.',
+      'Join',
+    ],
+    copy: [
+      `Copy to a new ${noun}`,
+      `This ${noun} cannot be saved again. A copy has what you see here, including your unsaved changes, and a new link to share.`,
+      'Copy',
+    ],
+    discardLost: [
+      'Discard',
+      `This deletes this browser's earlier copy, with every change that the shared ${noun} lacks, listed or not. It cannot be undone.`,
+      'Delete the copy',
+    ],
+  };
+}
+
+/** Returns the English texts with the application's replacements. */
+export function textsOf(options: { readonly noun?: string; readonly texts?: Partial<SyncTexts> }): SyncTexts {
+  const { noun = 'document', texts } = options;
+  const english = englishTexts(noun);
+  return { ...english, ...texts, labels: { ...english.labels, ...texts?.labels } };
+}
