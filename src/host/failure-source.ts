@@ -1,0 +1,31 @@
+/** How `trackSync` learns of failed commands, and puts them back. `FailureKeeper` implements it for one open group. */
+import type { RaftError } from '../errors.ts';
+import type { ProposalHandle } from '../member/commands/proposal.ts';
+import type { KeptRow } from '../storage/kept-table.ts';
+
+/** A command that no outbox will send again once `removed` has resolved. */
+export interface Failure {
+  /** `Proposing.settledOf` maps it to its call. */
+  readonly proposal: ProposalHandle;
+  readonly error: RaftError;
+  readonly row: KeptRow;
+  /**
+   * Resolves when the command has durably left the outbox: with true if that transaction has stored `row`, and with
+   * false if the listener must. It stays pending if the group stops first.
+   */
+  readonly removed: Promise<boolean>;
+}
+
+export interface FailureSource {
+  /**
+   * Sets the listener, and passes it the earlier failures of restored commands. It is called inside the member, before
+   * the call rejects, so it must run no code of the application.
+   */
+  track(listener: (failure: Failure) => void): void;
+  /** Whether `taking` works: the database has a `KeptTable`, and new commands enter an outbox now. */
+  readonly canTake: boolean;
+  /** Runs `propose`. Its command enters the outbox in the transaction that takes `id`, and is not sent before. */
+  taking<Value>(id: string, propose: () => Value): Value;
+  /** The number of kept changes that are only in memory. The tracker sets it, and a sign-out reads it. */
+  unstored: number;
+}

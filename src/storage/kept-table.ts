@@ -1,0 +1,46 @@
+/**
+ * The stored form of failed commands that wait for their user's decision. In IndexedDB, they are in `chunks`: a row
+ * under `[group, 'kept', id]`, and its tombstone under `[group, 'taken', id]`. Earlier releases read only numeric keys
+ * there, but delete all keys with the group.
+ */
+import type { RaftError } from '../errors.ts';
+import type { GroupId } from '../ids.ts';
+
+/** What `trackSync` has decided about a row. A fate that this code does not know counts as `failed`. */
+export interface KeptReview {
+  readonly fate: 'failed' | 'waiting' | 'result';
+  /** The user's words, or the sentence of a result. They stay readable when the payload does not. */
+  readonly text?: string | undefined;
+  /** For `waiting`: the fingerprint, or else the version, of the only code that may send it unasked. */
+  readonly awaits?: string | number;
+}
+
+export interface KeptRow {
+  /** Never reused, and free of users' text. The ids that one tab makes sort in their order. */
+  readonly id: string;
+  /** When the command was proposed, in milliseconds since the Unix epoch. Rows are listed by this, then by `id`. */
+  readonly time: number;
+  /** The log index of the refusal, or else the applied index at the review. A later erasure deletes the row. */
+  readonly index?: number | undefined;
+  /** The command with its version, as in the outbox. */
+  readonly payload?: Uint8Array | undefined;
+  readonly error?: Pick<RaftError, 'code' | 'message' | 'userMessage' | 'outcome'>;
+  /** Absent until the application has been asked. */
+  readonly review?: KeptReview;
+}
+
+/** `take` deletes any row with that id and adds its tombstone. If the tombstone exists, the transaction aborts. */
+export type KeptWrite =
+  | { readonly group: GroupId; readonly put: KeptRow }
+  | { readonly group: GroupId; readonly take: string };
+
+/** `Database.kept`. The stores of a database that has it also commit `OutboxChange.kept`. */
+export interface KeptTable {
+  /** Reads both in one transaction. The caller validates the rows, and ignores those with a tombstone. */
+  read(group: GroupId): Promise<{ readonly rows: readonly KeptRow[]; readonly taken: readonly string[] }>;
+  /**
+   * Writes atomically and durably. Resolves with false, having changed nothing, if an id was already taken.
+   * @throws RaftError QUOTA_EXCEEDED, STORAGE_FAILED, CLOSED
+   */
+  write(writes: readonly KeptWrite[]): Promise<boolean>;
+}

@@ -1,0 +1,122 @@
+/** The interfaces by which the parts of a tracker meet. `tracker.ts` assembles them. */
+import type { RaftError } from '../errors.ts';
+import type { Group } from '../group/group.ts';
+import type { FailureSource } from '../host/failure-source.ts';
+import type { GroupId } from '../ids.ts';
+import type { KeptTable } from '../storage/kept-table.ts';
+import type { GroupMemory, SyncEnvironment } from './environment.ts';
+import type { SyncQuestion, SyncTexts } from './texts.ts';
+import type {
+  Draft,
+  NoticeAction,
+  SubmitOptions,
+  Submitted,
+  SyncNotice,
+  SyncOptions,
+  SyncStatus,
+  SyncTracker,
+} from './types.ts';
+
+export type SomeGroup = Group<unknown, unknown, unknown>;
+export type SomeOptions = SyncOptions<unknown, unknown>;
+
+/** What a tracker needs from the host of its group. */
+export interface SyncHost {
+  readonly failures: FailureSource;
+  /** Undefined with memory or custom storage. Drafts then stay out of Web Storage too. */
+  readonly table: KeptTable | undefined;
+  readonly memory: GroupMemory;
+  /** Records that the group is tracked, so that later pages keep failures from their start. Never rejects. */
+  markTracked(): Promise<void>;
+  /** Whether the group's server or signaling is the page's own. */
+  isOwnSite(): boolean;
+  mayRecover(): boolean;
+  appliedIndex(): number;
+  /** The index of the last erasure; 0 if there was none. */
+  erasedAt(): number;
+  /** Tries a command after the pending ones, without proposing it. `unknown` if the machine has no preview. */
+  preview(command: unknown, rules: 'in-force' | 'upgraded'): RaftError | 'applied' | 'unknown';
+  /** Resolves with null unless this code has applied the copy's whole log, and reached the same state as before. */
+  readCopy(id: GroupId): Promise<{ readonly state: unknown } | null>;
+  /** Deletes a copy, if it still exists. */
+  forgetCopy(id: GroupId): Promise<void>;
+}
+
+/** What exists without a group too. `options` and `texts` can change, so read them at each use. */
+export interface PageContext {
+  readonly environment: SyncEnvironment;
+  readonly options: SomeOptions;
+  readonly texts: SyncTexts;
+  /** Invalidates the status at once, and defers one round of `reconcile` and of notifications. */
+  changed(): void;
+  /** Runs code of the application. If it throws, reports that as an uncaught error, and returns undefined. */
+  guarded<Value>(call: () => Value): Value | undefined;
+  /**
+   * Builds an action. A string from `run`, or `texts.error` of what it throws, is its failure. An unchanged status keeps
+   * its earlier actions, so `run` must look up whatever can change.
+   */
+  action(
+    label: string | SyncQuestion,
+    run: (ticked: readonly string[]) => Promise<string | void> | string | void,
+    tone?: NoticeAction['tone'],
+  ): NoticeAction;
+}
+
+export interface SyncContext extends PageContext {
+  readonly group: SomeGroup;
+  readonly host: SyncHost;
+  /** Aborted when the group has stopped. */
+  readonly signal: AbortSignal;
+  /** The optimistic state if the machine has one, or else the committed state. */
+  state(): unknown;
+}
+
+export interface Part {
+  /** Takes the steps that are due. Called after each change, unless the group has halted or stopped. */
+  reconcile(): void;
+}
+
+export interface Sent extends Submitted<unknown> {
+  /** True once the change is in the outbox, applied or kept, so that its source may go. False if it never will be. */
+  readonly stored: Promise<boolean>;
+}
+
+/** Sends changes, and keeps those that fail. */
+export interface Changes extends Part {
+  /** False until the kept rows have been read. */
+  readonly isLoaded: boolean;
+  /** `settling` counts the failures that await their review. `refused` includes a reported refusal. */
+  counts(): { readonly settling: number; readonly waiting: number; readonly refused: number };
+  /** The notices of the kinds `waiting`, `refused`, `result` and `error`. */
+  notices(): readonly SyncNotice[];
+  send(command: unknown, options?: SubmitOptions): Sent;
+  /**
+   * Sends a command at most once for `id` in this browser. If the state refuses it, tries the option `retry`, and then
+   * keeps it with `text`. Resolves with whether `id` is durably taken.
+   */
+  sendOnce(id: string, command: unknown, text: string): Promise<boolean>;
+  isTaken(id: string): boolean;
+  /** Keeps a draft that has lost its field, once for `id`. Resolves like `Sent.stored`. */
+  keep(id: string, command: unknown, text: string, error: RaftError): Promise<boolean>;
+  /** Shows the one passing notice, until the user closes it or sends another change. */
+  report(reason: RaftError | 'erased'): void;
+  readonly onPropose: SyncTracker<unknown>['onPropose'];
+}
+
+/** Keeps typed text. It starts at the first `reconcile` or `of` with the option `drafts`. */
+export interface Drafts extends Part {
+  /** The number of this tab's drafts that have something to save. */
+  count(): number;
+  of(field: string): Draft;
+}
+
+/** Looks for other builds, and reloads the page. */
+export interface Updates {
+  /** Polls the site while there is a subscriber and a reason. Called after each change, also while blocked. */
+  watch(hasSubscriber: boolean, blocked: { readonly error: unknown } | null): void;
+  /** The offer to reload a page that still works. */
+  notices(): readonly SyncNotice[];
+  blockedBy(error: unknown): SyncStatus;
+  /** Calls the option `reopen`, or else reloads, after asking if that loses input. */
+  reopen(): void;
+}

@@ -1,0 +1,84 @@
+/** What the sync status needs from a page. `page-environment.ts` implements it, and tests do so in virtual time. */
+import type { Clock } from '../clock.ts';
+import type { GroupId, HostId } from '../ids.ts';
+import type { KeptRow } from '../storage/kept-table.ts';
+import type { DraftText } from './types.ts';
+
+/** Web Storage that never throws, and has no fallback. */
+export interface TextStorage {
+  keys(): readonly string[];
+  get(key: string): string | null;
+  /** Returns false if the storage is full, blocked or missing. */
+  set(key: string, value: string): boolean;
+  delete(key: string): void;
+}
+
+export type PageEvent =
+  /** `suspend` and `resume` are `pagehide` and `pageshow`. `fields` means that `EditedFields.count` has changed. */
+  | { readonly kind: 'visibility' | 'online' | 'focus' | 'suspend' | 'resume' | 'fields' }
+  /** Another tab has changed `localStorage`. */
+  | { readonly kind: 'storage'; readonly key: string; readonly isDeleted: boolean }
+  /** Another tab has called `broadcast`. */
+  | { readonly kind: 'broadcast'; readonly group: GroupId };
+
+/** The form fields that the user has edited, outside `data-reload-safe`. Their values are never kept. */
+export interface EditedFields {
+  count(): number;
+  /** Also true for a field that may have been edited before the page was watched. */
+  mayHaveInput(): boolean;
+  /** Reports the outcome of `submit`. If it has accepted the command, the form or field that caused it is done. */
+  submitted(isAccepted: boolean): void;
+}
+
+/** What a page has of a group that is not on disk. It outlasts the `Group`, so that reopening loses nothing. */
+export interface GroupMemory {
+  readonly rows: Map<string, KeptRow>;
+  readonly taken: Set<string>;
+  /** By id. `index` is the applied index at the last keystroke. */
+  readonly drafts: Map<string, DraftText & { readonly index: number }>;
+}
+
+/** What all trackers and failure views of one page share. */
+export interface PageMemory {
+  /** Returns the same object for the same arguments. */
+  of(host: HostId, group: GroupId): GroupMemory;
+  all(): readonly GroupMemory[];
+  erase(group: GroupId): void;
+  /** Each returns true while a reload would lose something. */
+  readonly reloadGuards: Set<() => boolean>;
+}
+
+export interface Reloads {
+  /** How often this tab had reloaded for a build when the page loaded. */
+  count(build: string): number;
+  /** The milliseconds since the page loaded. */
+  pageAgeMs(): number;
+  /** Counts the reload, and starts it. */
+  reload(build: string): void;
+  /** Asks with the browser's own dialog. */
+  confirm(question: string): boolean;
+  /** Names the build at `address`, or resolves with false if this page has it. Rejects if the site sends no page. */
+  findBuild(address: string): Promise<string | false>;
+}
+
+export interface SyncEnvironment {
+  /** The page's clock. That of a group ends with its host. */
+  readonly clock: Clock;
+  /** `location.host`; null outside a browser. */
+  readonly siteHost: string | null;
+  readonly localStorage: TextStorage;
+  readonly sessionStorage: TextStorage;
+  readonly fields: EditedFields;
+  readonly reloads: Reloads;
+  readonly memory: PageMemory;
+  isHidden(): boolean;
+  randomId(): string;
+  /**
+   * Requests a lock among this browser's tabs, which a crash releases. Resolves with the function that releases it, or
+   * with null if it is still held after `waitMs`. Without Web Locks, it excludes only callers in this page.
+   */
+  lock(name: string, waitMs: number): Promise<(() => void) | null>;
+  /** Tells the other tabs to read a group's kept changes and copies again. Safety never depends on its arrival. */
+  broadcast(group: GroupId): void;
+  listen(listener: (event: PageEvent) => void, signal: AbortSignal): void;
+}
