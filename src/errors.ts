@@ -295,6 +295,11 @@ export class RaftError extends Error {
    * for all other errors.
    */
   readonly rerun?: readonly string[];
+  /**
+   * If a schema has refused the value: all of the schema's own messages, each with the keys that lead to its field.
+   * Undefined for all other errors. The property is not enumerable.
+   */
+  declare readonly issues?: readonly { readonly path: readonly PropertyKey[]; readonly message: string }[];
 
   static {
     recognizeAcrossCopies(
@@ -323,7 +328,25 @@ export class RaftError extends Error {
     this.firstIndex = firstIndex ?? null;
     if (groups !== undefined) this.groups = groups;
     if (rerun !== undefined) this.rerun = rerun;
+    const issues = issuesOf(cause);
+    if (issues !== undefined) withIssues(this, issues);
   }
+}
+
+/** Goes by the name, because another copy of Flotilla may have defined the machine. */
+function issuesOf(cause: unknown): RaftError['issues'] {
+  try {
+    const { name, issues } = Object(cause) as Pick<Error, 'name'> & Pick<RaftError, 'issues'>;
+    return name === 'CommandRefused' ? issues : undefined;
+  } catch {
+    // An application can throw anything, even a revoked proxy.
+    return undefined;
+  }
+}
+
+/** Adds `issues` to an error, without changing its enumerable keys. */
+export function withIssues<Kind extends Error>(error: Kind, issues: RaftError['issues']): Kind {
+  return Object.defineProperty(error, 'issues', { value: issues, writable: true, configurable: true });
 }
 
 /**

@@ -6,6 +6,7 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { validator, type Validator } from '../arguments.ts';
 import { recognizeAcrossCopies } from '../copies.ts';
+import { withIssues } from '../errors.ts';
 import { differenceOf } from './plain-difference.ts';
 
 /** Thrown when a value fails schema validation, or when the schema is asynchronous or changes its own output. */
@@ -42,9 +43,11 @@ export function parse<Command>(schema: CommandSchema<Command>, value: unknown, s
     throw new CommandRefused(`cannot validate ${subject} with an asynchronous schema: use a synchronous one`);
   }
   if (outcome.issues === undefined) return outcome.value;
-  const [issue] = outcome.issues;
-  const others = outcome.issues.length > 1 ? `, and ${outcome.issues.length - 1} more` : '';
-  throw new CommandRefused(`${formatPath(subject, issue?.path)}: ${issue?.message ?? 'invalid value'}${others}`);
+  const issues = Array.from(outcome.issues, ({ path, message }) => ({ path: keysOf(path), message }));
+  const [first] = issues;
+  const field = [subject, ...(first?.path ?? [])].map(String).join('.');
+  const others = issues.length > 1 ? `, and ${issues.length - 1} more` : '';
+  throw withIssues(new CommandRefused(`${field}: ${first?.message ?? 'invalid value'}${others}`), issues);
 }
 
 /**
@@ -58,9 +61,9 @@ export function parseUnchanged<Command>(schema: CommandSchema<Command>, value: u
   throw new CommandRefused(`the schema changes the command${difference} each time it validates it: make it idempotent`);
 }
 
-function formatPath(subject: string, path: StandardSchemaV1.Issue['path']): string {
-  const keys = (path ?? []).map((part) => (typeof part === 'object' ? part.key : part));
-  return [subject, ...keys.map(String)].join('.');
+/** Returns a plain array of keys. Some libraries use a subclass of `Array`, or segments that hold the whole input. */
+function keysOf(path: StandardSchemaV1.Issue['path']): readonly PropertyKey[] {
+  return Array.from(path ?? [], (part) => (typeof part === 'object' ? part.key : part));
 }
 
 /**
