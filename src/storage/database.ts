@@ -13,6 +13,7 @@ import type { GroupRoom } from '../identity/group-room.ts';
 import type { SignOutNotice } from '../identity/sign-out-notice.ts';
 import { type GroupId, type PersonId, isGroupId, isMemberId } from '../ids.ts';
 import type { GroupTimes } from './group-times.ts';
+import type { KeptTable } from './kept-table.ts';
 import type { LostEntries, RetainedLog } from './retained-log.ts';
 import type { Rival } from './rival.ts';
 import type { Storage, WriteOptions } from './storage.ts';
@@ -142,6 +143,8 @@ export interface GroupRecord {
   readonly usedAt?: number;
   /** The application's user for whom this host has joined the group; absent without an account. @internal */
   readonly account?: PersonId;
+  /** Whether a page has called `trackSync`, so that restored commands are kept if they fail before that call. @internal */
+  readonly keepsFailures?: boolean;
 }
 
 /** For how long a group has been open since its last command. */
@@ -166,6 +169,8 @@ export type GroupChange = Partial<Omit<GroupRecord, 'group'>>;
 
 /** A host's persistent data. Its identity and its stores share one database, so that neither can be lost alone. */
 export interface Database extends HostIdentity {
+  /** The failed commands that wait for their user's decision. Only the built-in IndexedDB storage has it. @internal */
+  readonly kept?: KeptTable;
   /** Returns the records of all groups, skipping corrupt ones. */
   groups(): Promise<readonly GroupRecord[]>;
   /**

@@ -44,3 +44,14 @@ export interface KeptTable {
    */
   write(writes: readonly KeptWrite[]): Promise<boolean>;
 }
+
+/** Returns a group's rows that have no tombstone. */
+export async function listedRows(table: KeptTable, group: GroupId): Promise<readonly KeptRow[]> {
+  const { rows, taken } = await table.read(group);
+  return rows.filter(({ id }) => !taken.includes(id));
+}
+
+/** Returns whether deleting a group would lose a kept change. A `result` only describes a saved one. */
+export async function hasKeptChanges(table: KeptTable | undefined, group: GroupId): Promise<boolean> {
+  return table !== undefined && (await listedRows(table, group)).some(({ review }) => review?.fate !== 'result');
+}

@@ -152,9 +152,7 @@ export class RecordStorage implements Storage {
       if (first?.kind === 'outbox') {
         this.#queue.shift();
         const outbox = this.#stored.outbox.plan(first.change);
-        first.done(
-          await this.#commit('updating the outbox', [], { outbox, isRelaxed: first.change.isRelaxed === true }),
-        );
+        first.done(await this.#commit('updating the outbox', [], { ...first.change, outbox }));
       } else if (first?.kind === 'part') await this.#storeParts(this.#takeParts());
       else await this.#writeBatches(this.#takeBatches());
     }
@@ -224,7 +222,7 @@ export class RecordStorage implements Storage {
   async #commit(
     what: string,
     batches: readonly Batch[],
-    { chunks = [], outbox, isRelaxed = false }: MoreChanges = {},
+    { chunks = [], outbox, isRelaxed = false, kept }: MoreChanges = {},
   ): Promise<RaftError | null> {
     try {
       if (this.#failure !== null) throw this.#failure;
@@ -236,7 +234,7 @@ export class RecordStorage implements Storage {
         return null;
       }
       const { changes, done } = this.#stored.plan(merged, chunks, outbox, isRelaxed);
-      await this.#records.commit(changes, { isRelaxed });
+      await this.#records.commit(changes, { isRelaxed, ...(kept && { kept }) });
       done();
       return null;
     } catch (cause) {

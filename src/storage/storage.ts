@@ -4,6 +4,7 @@
  */
 import type { Entry, HardState, Index, LogStart, PersistentState, Snapshot } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
+import type { KeptWrite } from './kept-table.ts';
 
 /**
  * What a completed write survives. `strict`: a power failure. `relaxed`: a tab or browser crash, but not an operating
@@ -22,6 +23,8 @@ export interface WriteOptions {
    * unless that is relaxed too. It does not affect `Storage.durability`. A store may ignore this option.
    */
   readonly isRelaxed?: boolean;
+  /** Committed together with a change of the outbox. Only the stores of a database with `kept` get any. @internal */
+  readonly kept?: readonly KeptWrite[];
 }
 
 /** The options for writing a hint: a value whose loss in a power failure breaks no promise (D19). */

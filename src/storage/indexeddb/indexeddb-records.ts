@@ -23,6 +23,7 @@ import {
   transactionOptions,
   writeAtOnce,
 } from './indexeddb-connection.ts';
+import { requestKept } from './indexeddb-kept.ts';
 import type { Durability, WriteOptions } from '../storage.ts';
 import { possiblyUnsynced, type RecordPut, UnsyncedRecords } from '../unsynced-records.ts';
 
@@ -156,9 +157,11 @@ export class IndexedDbRecords implements RecordTables {
       isRetry = true;
       const repeated = this.#unsynced.toRepeatWith(changes);
       const tables = [...new Set([...repeated, ...changes].map(({ table }) => table))];
+      if (options?.kept) tables.push('chunks');
       const write = (transaction: IDBTransaction): void => {
         for (const record of repeated) put(transaction, record, this.#group);
         for (const change of changes) requestChange(transaction, change, this.#group);
+        requestKept(transaction, options?.kept ?? []);
       };
       try {
         if (options?.isRelaxed === true) await writeAtOnce(database, tables, write, 'relaxed');

@@ -12,6 +12,7 @@ import { RaftError } from '../../errors.ts';
 import { type HostIdentity, type HostKeys } from '../../identity/host-keys.ts';
 import { type GroupId, type HostId, isGroupId, isMemberId } from '../../ids.ts';
 import type { GroupChange, GroupRecord } from '../database.ts';
+import type { KeptTable } from '../kept-table.ts';
 import { mergeBatches } from '../merged-batches.ts';
 import { orderedTables, singleTables } from '../record-tables.ts';
 import {
@@ -22,6 +23,7 @@ import {
   transactionOptions,
   writeAtOnce,
 } from './indexeddb-connection.ts';
+import { indexedDbKept } from './indexeddb-kept.ts';
 import { loadIdentity } from './stored-identity.ts';
 import { acceptedDurability, IndexedDbRecords, requestChange } from './indexeddb-records.ts';
 import { encodeFencingRecord } from '../record-format.ts';
@@ -55,6 +57,8 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
   override readonly keys: HostKeys;
   /** The durability level that the browser accepts for this database's writes. See `acceptedDurability`. */
   readonly durability: Durability;
+  /** @internal */
+  readonly kept: KeptTable;
   readonly #name: string;
   readonly #connection: IndexedDbConnection;
   readonly #requestedDurability: 'strict' | 'relaxed';
@@ -69,6 +73,7 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
     super();
     this.#name = name;
     this.#connection = connection;
+    this.kept = indexedDbKept(connection);
     this.host = host;
     this.keys = keys;
     this.#requestedDurability = requested;
