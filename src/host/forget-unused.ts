@@ -2,11 +2,12 @@
 import { integerInRange } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
 import type { GroupRecord } from '../storage/database.ts';
+import { hasKeptChanges } from '../storage/kept-table.ts';
 import type { Host } from './host.ts';
 
 /**
  * Deletes the groups that have not been opened on `host` since `before`, except those that are open, have pending
- * commands, or have no member that the host has seen in another browser.
+ * or kept commands, or have no member that the host has seen in another browser.
  * @param before a time in milliseconds since the Unix epoch
  * @returns the records of the deleted groups
  */
@@ -18,6 +19,7 @@ export async function forgetUnused(host: Host, before: number): Promise<readonly
     const { group, usedAt = Infinity, seen = {} } = record;
     const isElsewhere = Object.values(seen).some(({ isSameBrowser }) => !isSameBrowser);
     if (usedAt >= before || !isElsewhere || (await host.waiting(record)) > 0) continue;
+    if (await hasKeptChanges(host.internals().groups.platform.database.kept, group)) continue;
     try {
       await host.forget(group);
       forgotten.push(record);

@@ -151,7 +151,7 @@ export class GroupOpener {
     if (!keepsData && lock !== null) await deleteMember(this.#platform, stored);
     if (keepsData && wasRemoved(stored.keys)) {
       if (shared !== undefined && lock !== null) await deleteTabOutboxes(shared.database, group);
-      else await this.#discardOutboxesOf(group);
+      await this.#discardOutboxesOf(group);
     }
     if (!keepsData || lock === null) return this.#storeNew(request, record, 'newcomer', lock);
     await this.#changing.run(() => this.#groups.features.replaceExcludedMember(this.#platform, stored));
