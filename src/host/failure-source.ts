@@ -24,7 +24,10 @@ export interface FailureSource {
   track(listener: (failure: Failure) => void): void;
   /** Whether `taking` works: the database has a `KeptTable`, and new commands enter an outbox now. */
   readonly canTake: boolean;
-  /** Runs `propose`. Its command enters the outbox in the transaction that takes `id`, and is not sent before. */
+  /**
+   * Runs `propose`. Its command enters the outbox in the transaction that takes `id`, and is not sent before. It must
+   * have no deadline: if it expired before that transaction, it would get a second row.
+   */
   taking<Value>(id: string, propose: () => Value): Value;
   /** The number of kept changes that are only in memory. The tracker sets it, and a sign-out reads it. */
   unstored: number;

@@ -69,7 +69,9 @@ export class MemberOutbox implements Pick<Storage, 'outbox' | 'keep'> {
     // A write that failed while its store was closing may still have taken effect.
     const stored = new Set(storage.outbox.commands.map(({ number }) => number));
     const add = held.change.add.filter(({ number }) => !stored.has(number));
-    this.keep({ ...held.change, add }, held.done);
+    // Taking a kept row for the second time would abort the write.
+    const hasTaken = held.change.kept && add.length < held.change.add.length;
+    this.keep({ ...held.change, add, ...(hasTaken && { kept: [] }) }, held.done);
   }
 
   /** Holds further changes for the next store. Resolves when the last write to the current one has ended. */

@@ -49,11 +49,12 @@ export function covers(target: SignOutTarget, record: Partial<GroupRecord>): boo
 /** Returns what only the memory of this host has. Also saves the progress of the other members, for `storedLoss`. */
 export function lossesInMemory(host: Host, target: SignOutTarget): Loss[] {
   const losses: Loss[] = [];
-  for (const { record, group, replicas } of host.internals().groups.byId.values()) {
+  for (const { record, group, replicas, proposals } of host.internals().groups.byId.values()) {
     if (!covers(target, record)) continue;
     replicas.networked.lastSeen.save();
     const mayMiscount = replicas.networked.signOuts.isRetrying && serverKeyOf(record.signaling) === null;
-    if (group.control.proposing.unsettled > 0) losses.push({ code: 'UNSENT_COMMANDS', group: group.id });
+    const unsaved = group.control.proposing.unsettled + proposals.keeper.unstored;
+    if (unsaved > 0) losses.push({ code: 'UNSENT_COMMANDS', group: group.id });
     else if (mayMiscount || (group.status().copies === 0 && replicas.visible.hasJoined))
       losses.push({ code: 'ONLY_COPY', group: group.id });
   }

@@ -1,7 +1,7 @@
 /**
  * Implements `group.versions`. It only reads what the links, the member and other features know, and does so only when
  * asked, so a page that never reads it pays nothing. A change of a link or of the member already causes a `status`
- * event. A change of a name does not, so this class reports that.
+ * event. A change of a name does not, so this class reports that. It also warns about an upgrade that no page makes.
  */
 import { majority } from '../../core/quorum.ts';
 import type { NodeId } from '../../core/types.ts';
@@ -15,6 +15,9 @@ import { isLogOnly } from '../../machine/log-command.ts';
 import { differenceOf } from '../../machine/plain-difference.ts';
 import type { PeerStatus } from '../../member/peer-reports.ts';
 import { describeUpgrade } from './describe-upgrade.ts';
+
+/** How long the application has to call `upgrade`. */
+const upgradeWarningMs = 60_000;
 
 /** What the watch needs from the other features. */
 export interface VersionSources {
@@ -32,6 +35,7 @@ export class VersionWatch implements GroupFeature {
   readonly #sources: VersionSources;
   /** The last result, and the status for which it was computed; null before the first. */
   #last: { readonly status: GroupStatus; readonly versions: Versions } | null = null;
+  #cancelWarning: (() => void) | null = null;
 
   constructor(context: FeatureContext, sources: VersionSources) {
     this.#context = context;
@@ -59,6 +63,31 @@ export class VersionWatch implements GroupFeature {
     return true;
   }
 
+  onGroupChanged(): void {
+    if (this.#olderVersion() === null || this.#context.replicas.isStopped()) return;
+    this.#cancelWarning ??= this.#context.platform.clock.after(upgradeWarningMs, () => this.#warnIfUpgradable());
+  }
+
+  close(): void {
+    this.#cancelWarning?.();
+  }
+
+  #warnIfUpgradable(): void {
+    const { group, replicas, proposals } = this.#context;
+    const { pendingUpgrade } = this.versions;
+    this.#cancelWarning = null;
+    if (pendingUpgrade?.owners !== null || pendingUpgrade.voters.length > 0) return;
+    if (replicas.visible.isReadOnly || group.control.proposing.isUpgradeRequested) return;
+    proposals.keeper.warn('the group runs an older machine version: call group.upgrade()');
+  }
+
+  /** Returns the version that the group runs, if this code has a newer one; otherwise null. */
+  #olderVersion(): number | null {
+    const { machine, replicas } = this.#context;
+    const from = replicas.visible.member.machineVersion;
+    return from === null || from >= machine.version || isLogOnly(machine.version) ? null : from;
+  }
+
   /** Looks at the links and not at the members, because a secondary tab or an observer is no member. */
   #findNewer(): number | null {
     const { machine, replicas } = this.#context;
@@ -70,10 +99,9 @@ export class VersionWatch implements GroupFeature {
   }
 
   #findPendingUpgrade(status: GroupStatus): PendingUpgrade | null {
-    const { machine, replicas } = this.#context;
-    const from = replicas.visible.member.machineVersion;
+    const from = this.#olderVersion();
     // A halted member does not know what the group runs now.
-    if (from === null || from >= machine.version || isLogOnly(machine.version) || status.member.halted) return null;
+    if (from === null || status.member.halted) return null;
     const awaited = { voters: this.#awaitedVoters(status), owners: this.#sources.users?.awaitedOwners() ?? null };
     return { from, ...awaited, userMessage: describeUpgrade(awaited) };
   }

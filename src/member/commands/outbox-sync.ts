@@ -6,13 +6,15 @@
  *   during the write.
  * - A withdrawn command is removed from the outbox before its caller is notified.
  * - A settled command is removed from the outbox before the group is allowed to discard its outcome.
+ * - A failed command becomes a kept row in the write that removes it, and a retry takes that row in the write that adds
+ *   it. The retry is not sent before, because another tab may have taken the row.
  */
 import { type Outcome, RaftError } from '../../errors.ts';
 import type { SessionId } from '../../machine/log-command.ts';
 import type { StoredProposal } from '../../storage/storage.ts';
 import type { Outbox } from './outbox.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
-import type { Proposal } from './proposal.ts';
+import type { KeptFailure, Proposal } from './proposal.ts';
 
 /** For one session, which commands may be sent and which have been removed from the outbox. */
 interface OutboxProgress {
@@ -115,11 +117,15 @@ export class OutboxSync<Result> {
       time: Math.floor(wallTime),
       expires: expiry === null ? null : Math.ceil(expiry.wallTime),
     };
-    proposal.outboxNumber = this.#outbox.add(stored, (error) => {
-      this.#queue.changes++;
-      if (error === null) proposal.outboxState = 'kept';
-      else if (this.#queue.takeUnassigned(proposal)) proposal.settle({ kind: 'failed', error });
-    });
+    proposal.outboxNumber = this.#outbox.add(
+      stored,
+      (error) => {
+        this.#queue.changes++;
+        if (error === null) proposal.outboxState = 'kept';
+        else if (this.#queue.takeUnassigned(proposal)) proposal.settle({ kind: 'failed', error });
+      },
+      proposal.take,
+    );
   }
 
   /**
@@ -127,16 +133,15 @@ export class OutboxSync<Result> {
    * @param done called once the removal is durable, so that a command reported as `not-done` cannot be sent after a
    *   crash
    */
-  withdraw(proposal: Proposal<Result>, done: () => void): void {
-    const stored = this.#cancelOrLocate(proposal);
-    if (stored === null) {
+  withdraw(proposal: Proposal<Result>, done: () => void, failure?: KeptFailure): void {
+    const isQueued = this.#remove(proposal, true, failure, () => {
+      if (this.#withdrawn.delete(proposal)) done();
+    });
+    if (!isQueued) {
       done();
       return;
     }
     this.#withdrawn.add(proposal);
-    stored.outbox.remove(stored.number, true, () => {
-      if (this.#withdrawn.delete(proposal)) done();
-    });
     this.#init.changed();
   }
 
@@ -163,7 +168,10 @@ export class OutboxSync<Result> {
     // New commands are written atomically with their sequence numbers, so they can be sent before the write completes.
     const areNew = progress.sendableTo === assignedTo && outbox.isQueued(first);
     if (!areNew && !outbox.mayWrite) return;
-    const end = unassigned.findIndex(({ outboxNumber }) => outboxNumber === null);
+    const end = unassigned.findIndex(
+      ({ outboxNumber, outboxState, take }) => outboxNumber === null || (take !== undefined && outboxState !== 'kept'),
+    );
+    if (end === 0) return;
     const count = end === -1 ? unassigned.length : end;
     const last = unassigned[count - 1]?.outboxNumber ?? first;
     this.#queue.assignSequences(count);
@@ -201,15 +209,25 @@ export class OutboxSync<Result> {
   }
 
   /** Removes a settled command from the outbox. */
-  removeSettled(proposal: Proposal<Result>): void {
-    const stored = this.#cancelOrLocate(proposal);
-    if (stored === null) return;
+  removeSettled(proposal: Proposal<Result>, failure?: KeptFailure): void {
     const progress = this.#progress;
-    progress.removing++;
-    stored.outbox.remove(stored.number, false, () => {
+    const isQueued = this.#remove(proposal, failure !== undefined, failure, () => {
       progress.removing--;
       progress.removedTo = Math.max(progress.removedTo, proposal.sequence ?? 0);
     });
+    if (isQueued) progress.removing++;
+  }
+
+  /** Queues the removal of a command. Returns false, and never calls `done`, if the command was never written. */
+  #remove(proposal: Proposal<Result>, isUrgent: boolean, failure: KeptFailure | undefined, done: () => void): boolean {
+    const stored = this.#cancelOrLocate(proposal);
+    const removed = (): void => {
+      failure?.done(failure.kept !== undefined);
+      done();
+    };
+    if (stored === null) failure?.done(false);
+    else stored.outbox.remove(stored.number, isUrgent, removed, failure?.kept);
+    return stored !== null;
   }
 
   /**

@@ -3,6 +3,7 @@
  * during a write are batched into the next write. A command that settles before its write starts is never written.
  */
 import type { RaftError } from '../../errors.ts';
+import type { KeptWrite } from '../../storage/kept-table.ts';
 import type { OutboxChange, OutboxContent, Placement, Storage, StoredProposal } from '../../storage/storage.ts';
 
 /** Called with null when a change is durable, or with QUOTA_EXCEEDED if the store is full. */
@@ -11,12 +12,14 @@ type Done = (error: RaftError | null) => void;
 interface Addition {
   readonly command: StoredProposal;
   readonly done: Done;
+  readonly kept: KeptWrite | undefined;
 }
 
 interface Removal {
   readonly number: number;
   readonly isUrgent: boolean;
   readonly done: () => void;
+  readonly kept: KeptWrite | undefined;
 }
 
 interface PlacementChange {
@@ -76,10 +79,13 @@ export class Outbox {
     return first !== undefined && first.command.number <= number;
   }
 
-  /** Queues a command for the next write, and returns its number in the outbox. */
-  add({ payload, time, expires }: Omit<StoredProposal, 'number'>, done: Done): number {
+  /**
+   * Queues a command for the next write, and returns its number in the outbox.
+   * @param kept written in the same transaction, or not at all
+   */
+  add({ payload, time, expires }: Omit<StoredProposal, 'number'>, done: Done, kept?: KeptWrite): number {
     const number = ++this.#lastNumber;
-    this.#queued.add.push({ command: { number, time, expires, payload }, done });
+    this.#queued.add.push({ command: { number, time, expires, payload }, done, kept });
     return number;
   }
 
@@ -94,9 +100,10 @@ export class Outbox {
    * Queues the removal of a command, and calls `done` once the removal is durable.
    * @param isUrgent whether a caller is waiting. If not, the removal is written with the next change or at the next
    *   tick.
+   * @param kept written in the same transaction
    */
-  remove(number: number, isUrgent: boolean, done: () => void): void {
-    this.#queued.remove.push({ number, isUrgent, done });
+  remove(number: number, isUrgent: boolean, done: () => void, kept?: KeptWrite): void {
+    this.#queued.remove.push({ number, isUrgent, done, kept });
   }
 
   /**
@@ -160,9 +167,11 @@ export class Outbox {
 }
 
 function asChange({ add, remove, placementChange }: OutboxChanges): OutboxChange {
+  const kept = [...add, ...remove].flatMap((change) => change.kept ?? []);
   return {
     add: add.map(({ command }) => command),
     remove: remove.map(({ number }) => number),
     ...(placementChange && { placement: placementChange.placement }),
+    ...(kept.length > 0 && { kept }),
   };
 }

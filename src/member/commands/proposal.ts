@@ -6,6 +6,7 @@ import type { Index } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { userMessageOf } from '../../machine/committed-command.ts';
 import type { CommandOutcome } from '../../machine/machine.ts';
+import type { KeptWrite } from '../../storage/kept-table.ts';
 
 export type ProposalOutcome<Result> =
   | { readonly kind: 'applied'; readonly result: Result; readonly index: Index }
@@ -45,11 +46,29 @@ export interface ProposalHandle {
   readonly held?: HeldOutcome | undefined;
   /** The index of the entry at which the machine applied or rejected the command; undefined until then. */
   readonly index?: Index | undefined;
+  /** Whether the application has read `settled` of the command's entry in `pending` or `restored`. */
+  isObserved?: boolean;
   /**
    * Withdraws an unsent command, which fails with `error` as soon as it is removed from the outbox.
    * @returns false if the command has already settled or may have been sent. A sent command still settles normally.
    */
   withdraw(error: RaftError): boolean;
+}
+
+/** How a failed command leaves the outbox. */
+export interface KeptFailure {
+  /** Stores the command's row, in the transaction that removes the command. */
+  readonly kept: KeptWrite | undefined;
+  /** Called when no outbox has the command any more, with whether `kept` was written. */
+  readonly done: (isStored: boolean) => void;
+}
+
+/** Keeps failed commands for their user. `host/failure-keeper.ts` implements it. */
+export interface ProposalKeeper {
+  /** The write that takes the row which the next command retries. `Proposals.add` clears it. */
+  take: KeptWrite | undefined;
+  /** Called before a failed command leaves the outbox. Returns undefined if it is not kept. */
+  failed(proposal: ProposalHandle, error: RaftError, isRestored: boolean): KeptFailure | undefined;
 }
 
 /** A proposal whose outcome can be observed without its original caller, such as one restored from the outbox. */
@@ -116,6 +135,8 @@ export class Proposal<Result> implements RestoredProposal<Result>, ProposalTimes
   outboxNumber: number | null = null;
   /** Whether a copy was sent in a separate session, so that the command may take effect without a sequence number. */
   isSentAhead = false;
+  /** The write that takes the kept row which this command retries. */
+  take: KeptWrite | undefined;
   held: HeldOutcome<Result> | undefined;
   proposedAt: number | null = null;
   sentAt: number | null = null;

@@ -31,9 +31,11 @@ import type { ProposalMeter } from '../member-metrics.ts';
 import { type ProposalBatch, ProposalQueue } from './proposal-queue.ts';
 import type { InFlight } from './proposal-retries.ts';
 import {
+  type KeptFailure,
   mergeByTime,
   Proposal,
   type ProposalHandle,
+  type ProposalKeeper,
   type ProposalOutcome,
   type ProposalTimes,
   rejectionError,
@@ -76,6 +78,7 @@ export class Proposals<Result> {
   #list: readonly RestoredProposal<Result>[] = [];
   #listedAt = -1;
   #heldBytes = 0;
+  keeper: ProposalKeeper | undefined;
   meter: ProposalMeter | null = null;
   /** The fingerprint of this code, which new sessions carry for their upgrades (C20). */
   fingerprint: string | undefined;
@@ -219,6 +222,11 @@ export class Proposals<Result> {
     const spare = minimum && length > 0 && isCommand(payload) ? 1 : 0;
     checkCapacity(this.#limits, payload.length, { length, bytes: this.#queue.bytes + this.#heldBytes }, spare);
     const proposal = this.#newProposal(payload, time, this.#clock.wallTime(), expiresInMs);
+    if (this.keeper) {
+      proposal.take = this.keeper.take;
+      // A listener may propose another command before the retry's call has returned.
+      this.keeper.take = undefined;
+    }
     this.meter?.proposed(proposal);
     proposal.whenSettled(settle);
     this.#queue.push(proposal);
@@ -234,9 +242,18 @@ export class Proposals<Result> {
     if (withdrawn === undefined) return false;
     this.upgrades.delete(withdrawn);
     const fail = (): void => withdrawn.settle({ kind: 'failed', error });
+    const failure = this.#keep(withdrawn, error);
     if (this.#outboxSync === null) fail();
-    else this.#outboxSync.withdraw(withdrawn, fail);
+    else this.#outboxSync.withdraw(withdrawn, fail, failure);
     return true;
+  }
+
+  /** Offers a failed command of the application to the keeper, unless its caller has aborted it. */
+  #keep(proposal: Proposal<Result>, error: RaftError): KeptFailure | undefined {
+    if (!isCommand(proposal.payload) || error.code === 'ABORTED') return undefined;
+    const failure = this.keeper?.failed(proposal, error, this.restored.includes(proposal));
+    if (this.#outboxSync === null) failure?.done(false);
+    return failure;
   }
 
   /** Withdraws expired commands that were not sent. Called before commands are sent. */
@@ -372,10 +389,8 @@ export class Proposals<Result> {
     }
     if (!memory.isForgotten(session)) return;
     this.#outboxSync?.unassignUnsent();
-    const message = "this member's session expired, so the command's outcome is unknown: check the state";
     for (let lost = this.#queue.settle(); lost !== undefined; lost = this.#queue.settle()) {
-      this.#outboxSync?.removeSettled(lost);
-      lost.settle({ kind: 'failed', error: new RaftError('SESSION_FORGOTTEN', message, { outcome: 'unknown' }) });
+      this.#failAsUnknown(lost, "this member's session expired");
     }
     this.#abandonSession();
   }
@@ -384,17 +399,22 @@ export class Proposals<Result> {
   #settleErased(): void {
     const proposal = this.#queue.settle();
     if (proposal === undefined) return;
-    this.#outboxSync?.removeSettled(proposal);
-    const message = "the group has erased its history, so the command's outcome is unknown: check the state";
-    proposal.settle({ kind: 'failed', error: new RaftError('SESSION_FORGOTTEN', message, { outcome: 'unknown' }) });
+    this.#failAsUnknown(proposal, 'the group has erased its history');
     if (this.#isSessionRestored && this.#queue.assignedLength === 0) this.#endSession();
+  }
+
+  #failAsUnknown(proposal: Proposal<Result>, reason: string): void {
+    const message = `${reason}, so the command's outcome is unknown: check the state`;
+    const error = new RaftError('SESSION_FORGOTTEN', message, { outcome: 'unknown' });
+    const failure = this.#keep(proposal, error);
+    this.#outboxSync?.removeSettled(proposal, failure);
+    proposal.settle({ kind: 'failed', error });
   }
 
   #settle({ index, verdict }: KnownOutcome<Result>, minimum?: number | null): void {
     const proposal = this.#queue.settle();
     if (proposal === undefined) return;
     proposal.index = index;
-    this.#outboxSync?.removeSettled(proposal);
     let outcome: ProposalOutcome<Result>;
     if (verdict.kind === 'applied') {
       outcome = { kind: 'applied', result: verdict.result, index };
@@ -405,6 +425,8 @@ export class Proposals<Result> {
     } else {
       outcome = { kind: 'failed', error: rejectionError(verdict) };
     }
+    const failure = outcome.kind === 'failed' ? this.#keep(proposal, outcome.error) : undefined;
+    this.#outboxSync?.removeSettled(proposal, failure);
     // With a minimum durability, the outcome waits for enough disks (D15). The library's own operations do not wait,
     // because they admit further disks and lower the minimum.
     if ((minimum || this.#queue.held.length > 0) && isCommand(proposal.payload)) {
