@@ -2,7 +2,7 @@
  * Bundles all entries of the package together, so that each class and all module state exist once. Packages that
  * `package.json` does not declare for applications are included, unmodified.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { posix } from 'node:path';
 import { build, type OutputChunk, type Plugin, type RenderedChunk } from 'rolldown';
@@ -94,6 +94,8 @@ export async function bundleLibrary(): Promise<void> {
       postFooter: notice,
     },
   });
+  // `offline()` reads this file from the folder of its entry.
+  copyFileSync(at('src/vite/service-worker.js'), at(`${libraryFolder}/src/vite/service-worker.js`));
   const files = output.flatMap((file) => (file.type === 'chunk' ? filesIn(file) : []));
   writeFileSync(at(`${libraryFolder}/${licenceFile}`), `${licenceTexts(packagesOf(files))}\n`);
 }

@@ -1,0 +1,147 @@
+/** `offline`: the Vite plugins that add `service-worker.js` to a build, with the list of the files that it caches. */
+import { existsSync, readFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { Refusal, shown } from './releases/refusal.ts';
+
+/** A plugin for Vite. It has a type of its own, so that it fits every version of Vite. */
+export interface OfflinePlugin {
+  readonly name: string;
+}
+
+/** What is used of Vite's resolved configuration. */
+interface SiteConfig {
+  readonly base: string;
+  readonly publicDir: string;
+  readonly build: { readonly assetsDir: string; readonly manifest: boolean | string };
+}
+
+type BuiltFile =
+  | { readonly type: 'chunk'; readonly fileName: string; readonly isEntry: boolean }
+  | { readonly type: 'asset'; readonly fileName: string; readonly source: string | Uint8Array };
+
+type Bundle = Readonly<Record<string, BuiltFile>>;
+type OutputOptions = Readonly<Record<string, unknown>>;
+
+interface BuildContext {
+  readonly environment?: { readonly config: { readonly consumer: string } };
+  emitFile(file: BuiltFile): unknown;
+}
+
+// Installed service workers ask for these two addresses, so they never change.
+const workerFile = 'service-worker.js';
+const manifestFile = 'build-manifest.json';
+
+const registrationId = '/@flotilla/offline';
+
+const assetsFolder = ({ build }: SiteConfig): string => posix.join(build.assetsDir, './');
+
+const isPageBuild = (_: unknown, run: { readonly command: string; readonly isSsrBuild?: boolean }): boolean =>
+  run.command === 'build' && run.isSsrBuild !== true;
+
+function refuseUnfitSite(config: SiteConfig): void {
+  const { base, publicDir } = config;
+  if (!/^\/(?!\/)/.test(base)) {
+    throw new Refusal(`offline() needs the site's path as Vite's \`base\`, such as "/" or "/app/", not "${base}".`);
+  }
+  if (assetsFolder(config) === './') throw new Refusal('offline() needs a folder as `build.assetsDir`.');
+  const ownWorker = join(publicDir, workerFile);
+  if (publicDir !== '' && existsSync(ownWorker)) {
+    throw new Refusal(`offline() replaces ${shown(ownWorker)}. Delete that file, or remove offline() to keep it.`);
+  }
+}
+
+/** The worker never downloads a cached file again, so a name without a hash would keep users on an old build. */
+function refuseUnfitNames(output: OutputOptions, folder: string): void {
+  for (const option of ['entryFileNames', 'chunkFileNames', 'assetFileNames']) {
+    const pattern = output[option];
+    if (typeof pattern !== 'string' || (pattern.startsWith(folder) && pattern.includes('[hash'))) continue;
+    throw new Refusal(`offline() needs \`${option}\` to start with ${folder} and to contain [hash], not "${pattern}".`);
+  }
+}
+
+/** Lists all built assets in the format of Vite's manifest, which the worker of a 0.8.0 project also reads. */
+function manifestOf(bundle: Bundle, folder: string): string {
+  const page = bundle['index.html'];
+  const html = page?.type === 'asset' ? Buffer.from(page.source).toString() : '';
+  const assets = Object.keys(bundle).filter((name) => name.startsWith(folder) && !name.endsWith('.map'));
+  const file = assets.find((name) => {
+    const built = bundle[name];
+    return built?.type === 'chunk' && built.isEntry && html.includes(`${name}"></script>`);
+  });
+  if (file === undefined) {
+    throw new Refusal(
+      `offline() needs a build with an index.html whose script is in ${folder}.`,
+      'If your framework renders its pages, as SvelteKit and Nuxt do, use its own service worker instead.',
+    );
+  }
+  return JSON.stringify({ 'index.html': { file, assets } });
+}
+
+function workerOf(folder: string): string {
+  const source = readFileSync(new URL(workerFile, import.meta.url), 'utf8');
+  return source.replace("'assets/'", () => JSON.stringify(folder));
+}
+
+/** Makes the page fetch its lazy chunks in advance. A deployment deletes them, and a tab can stay open for weeks. */
+function preloadTags(html: string, bundle: Bundle, base: string): object[] {
+  return Object.values(bundle)
+    .filter(({ type, fileName }) => (type === 'chunk' || fileName.endsWith('.css')) && !html.includes(fileName))
+    .map(({ type, fileName }) => {
+      const kind = type === 'chunk' ? { rel: 'modulepreload' } : { rel: 'preload', as: 'style', crossorigin: true };
+      return { tag: 'link', attrs: { ...kind, href: base + fileName, fetchpriority: 'low' }, injectTo: 'head' };
+    });
+}
+
+/**
+ * The page may have come from the cache because the network was slow, so it asks the worker to update. If this fails,
+ * as it does offline, the next visit tries again.
+ */
+const registrationOf = (base: string): string => `
+  async function register() {
+    await navigator.serviceWorker.register(${JSON.stringify(base + workerFile)});
+    const { active } = await navigator.serviceWorker.ready;
+    active?.postMessage('update');
+  }
+  register().catch(() => undefined);`;
+
+/**
+ * Returns plugins that let a single-page application open when the network fails or hangs. They add a service worker to
+ * the build, register it, and preload lazy chunks. A reload still gets the newest deployment. Files in `public` are not
+ * cached, and the dev server has no service worker.
+ */
+export function offline(): OfflinePlugin[] {
+  let config: SiteConfig;
+  // The registration joins the page's own script, so a Content Security Policy needs no exception for it.
+  const registration = {
+    name: 'flotilla:offline-registration',
+    apply: isPageBuild,
+    enforce: 'pre',
+    transformIndexHtml: {
+      order: 'pre',
+      handler: () => [{ tag: 'script', attrs: { type: 'module', src: registrationId }, injectTo: 'head-prepend' }],
+    },
+    resolveId: (id: string) => (id === registrationId ? `\0${registrationId}` : null),
+    load: (id: string) => (id === `\0${registrationId}` ? registrationOf(config.base) : null),
+  };
+  const files = {
+    name: 'flotilla:offline',
+    apply: isPageBuild,
+    enforce: 'post',
+    configResolved(resolved: SiteConfig): void {
+      refuseUnfitSite(resolved);
+      config = resolved;
+    },
+    transformIndexHtml: (html: string, { bundle = {} }: { readonly bundle?: Bundle }) =>
+      preloadTags(html, bundle, config.base),
+    generateBundle(this: BuildContext, output: OutputOptions, bundle: Bundle): void {
+      if (this.environment?.config.consumer === 'server') return;
+      const folder = assetsFolder(config);
+      const manifest = manifestOf(bundle, folder);
+      refuseUnfitNames(output, folder);
+      this.emitFile({ type: 'asset', fileName: workerFile, source: workerOf(folder) });
+      const isWrittenByVite = config.build.manifest === manifestFile;
+      if (!isWrittenByVite) this.emitFile({ type: 'asset', fileName: manifestFile, source: manifest });
+    },
+  };
+  return [registration, files];
+}

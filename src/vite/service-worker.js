@@ -1,0 +1,143 @@
+// The service worker that `offline()` of flotilla/vite adds to a build.
+//
+// Opens the page from the cache when the network fails, hangs or answers with an error. The network comes first, so a
+// reload gets the newest deployment. The cache has one page, and that is replaced only after all its files are there.
+const root = new URL('.', location.href).pathname;
+const assetsFolder = 'assets/'; // `offline()` puts Vite's `build.assetsDir` here
+const assetsPath = root + assetsFolder;
+// Applications under different paths share their origin's caches.
+const cacheName = root === '/' ? 'application' : `application ${root}`;
+const filesHeader = 'x-cached-files';
+
+// A download is given up after `silenceMs` without progress, or after `totalMs`.
+const whileUserWaits = { silenceMs: 3000, totalMs: 10_000 };
+const inBackground = { silenceMs: 15_000, totalMs: 240_000 };
+
+self.addEventListener('install', (event) => {
+  self.skipWaiting();
+  event.waitUntil(update());
+});
+self.addEventListener('message', (event) => event.waitUntil(update()));
+self.addEventListener('fetch', (event) => {
+  const { request } = event;
+  if (request.method !== 'GET') return;
+  if (request.mode === 'navigate') event.respondWith(openPage(request));
+  else if (request.url.startsWith(location.origin + assetsPath)) event.respondWith(openAsset(request));
+});
+
+const cached = (request) => caches.match(request, { cacheName, ignoreVary: true }).catch(() => undefined);
+const isHtml = (response) => response.headers.get('content-type')?.startsWith('text/html');
+
+/** Reports a broken deployment or a full disk. `fetch` has other errors when the network is down, which is normal. */
+function warn(error) {
+  if (!['TypeError', 'AbortError'].includes(error.name)) console.warn('The newest build is not cached:', error);
+}
+
+let background;
+
+function update() {
+  background?.abort();
+  background = startDownload(inBackground);
+  return loadPage(root, background).catch(warn);
+}
+
+async function openPage(request) {
+  if (!(await cached(root))) return fetch(request);
+  background?.abort(); // if it hangs, the browser holds back other requests for the same files
+  return loadPage(request, startDownload(whileUserWaits)).catch(() => cached(root));
+}
+
+/** The name of an asset contains its hash, so a cached one is never out of date. */
+async function openAsset(request) {
+  // Many hosts answer with the page if a file is missing.
+  const isMissing = (response) => isHtml(response) && !request.url.endsWith('.html');
+  const stored = await cached(request);
+  if (stored && !isMissing(stored)) return stored;
+  const response = await fetch(request);
+  return isMissing(response) ? new Response(null, { status: 404 }) : response;
+}
+
+/** Fetches a page, and caches it with its build. Rejects if the page or one of its files does not arrive. */
+async function loadPage(request, download) {
+  const init = { signal: download.signal, cache: 'no-store' };
+  try {
+    let response = await fetch(request, init);
+    // A route can fail where the static file does not, as at the end of the Worker's daily quota.
+    if (response.status >= 404) response = await fetch(root, init);
+    if (response.status >= 404) throw new Error(`the page has the status ${response.status}`);
+    if (!response.ok || !isHtml(response)) return response; // a redirect, a sign-in or a file
+
+    const html = await response.text();
+    download.progress();
+    const stored = await cached(root);
+    const isCached = stored?.headers.has(filesHeader) && (await stored.text()) === html;
+    if (!isCached) {
+      const { paths, isApplication } = await filesOf(html, init);
+      download.progress();
+      const files = await Promise.all(paths.map((path) => loadFile(path, download)));
+      // A full disk must not keep the user on an old build.
+      if (isApplication) await store(new Response(html, response), new Map(files)).catch(warn);
+    }
+    return new Response(html, response);
+  } catch (error) {
+    download.abort();
+    throw error;
+  } finally {
+    download.finish();
+  }
+}
+
+/** Lists the files that a page needs. A page that the manifest does not describe is not the one to cache. */
+async function filesOf(html, init) {
+  const quoted = [...html.matchAll(/"(\/[^"]+\.(?:js|css))"/g)].map(([, path]) => path);
+  const named = quoted.filter((path) => path.startsWith(assetsPath));
+  const response = await fetch(`${root}build-manifest.json`, init);
+  if (response.status > 404) throw new Error(`the manifest has the status ${response.status}`);
+  const chunks = response.ok && !isHtml(response) ? await response.json() : {};
+  if (!named.includes(root + chunks['index.html']?.file)) return { paths: named, isApplication: false };
+  const files = Object.values(chunks).flatMap(({ file, css = [], assets = [] }) => [file, ...css, ...assets]);
+  // The page may also name files from `public`. Those have no hash, so they must not be cached.
+  return { paths: [...new Set(files)].map((file) => root + file), isApplication: true };
+}
+
+async function loadFile(path, { signal, progress }) {
+  const response = await openAsset(new Request(path, { signal, cache: 'no-cache' }));
+  if (!response.ok) throw new Error(`${path} has the status ${response.status}`);
+  const reader = response.body.getReader();
+  const parts = [];
+  for (let part = await reader.read(); !part.done; part = await reader.read()) {
+    parts.push(part.value);
+    progress();
+  }
+  return [path, new Response(new Blob(parts), response)];
+}
+
+/** Stores the files, and then the page. Keeps the previous build too, because a tab may just be loading it. */
+function store(page, files) {
+  return navigator.locks.request(cacheName, async () => {
+    const cache = await caches.open(cacheName);
+    const urls = [...files.keys()].map((path) => new URL(path, location.origin).href).join(' ');
+    const previous = (await cached(root))?.headers.get(filesHeader);
+    if (previous && previous !== urls) {
+      const kept = `${location.origin}${root} ${previous} ${urls}`.split(' ');
+      for (const request of await cache.keys()) if (!kept.includes(request.url)) await cache.delete(request);
+    }
+    for (const [path, file] of files) await cache.put(path, file);
+    page.headers.set(filesHeader, urls);
+    await cache.put(root, page);
+  });
+}
+
+function startDownload({ silenceMs, totalMs }) {
+  const controller = new AbortController();
+  const abort = () => controller.abort();
+  const deadline = Date.now() + totalMs;
+  let timer;
+  const finish = () => clearTimeout(timer);
+  function progress() {
+    clearTimeout(timer);
+    timer = setTimeout(abort, Math.min(silenceMs, deadline - Date.now()));
+  }
+  progress();
+  return { signal: controller.signal, progress, abort, finish };
+}
