@@ -3,6 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { reasonOf } from '../src/vite/releases/refusal.ts';
+import { chooseWrangler } from '../toolkit/bin/deploy/wrangler-version.ts';
 import { commandLine, flagOption, textOption, usageError } from './shared/command-line.ts';
 
 const help = `Usage: npm run deploy -- [--name NAME] [--dry-run]
@@ -43,10 +45,16 @@ const folder = fileURLToPath(new URL('../dist/deploy', import.meta.url));
 mkdirSync(folder, { recursive: true });
 writeFileSync(join(folder, 'wrangler.json'), `${JSON.stringify(config, null, 2)}\n`);
 
-// The starter knows which Wrangler suits this Node.
-const starter = new URL('../examples/board/deploy/wrangler-version.js', import.meta.url);
-const { chooseWrangler } = (await import(starter.href)) as { readonly chooseWrangler: (isDryRun: boolean) => string };
-const command = ['--yes', chooseWrangler(isDryRun), 'deploy', ...(isDryRun ? ['--dry-run', '--outdir', 'upload'] : [])];
+function wranglerOrExit(): string {
+  try {
+    return chooseWrangler(isDryRun);
+  } catch (refusal) {
+    console.error(reasonOf(refusal));
+    return process.exit(1);
+  }
+}
+
+const command = ['--yes', wranglerOrExit(), 'deploy', ...(isDryRun ? ['--dry-run', '--outdir', 'upload'] : [])];
 const { status, error } = spawnSync('npx', command, {
   cwd: folder,
   stdio: 'inherit',

@@ -47,7 +47,7 @@ function deployEdit(): string[] {
   // The script of the starter of 0.7.0, which knows whether it is a dry run.
   const step = "spawnSync('npx', ['--no', '--', 'flotilla', 'release'], options).status !== 0";
   const [old, same] = changeLine('deploy.js', /^const .* = spawnSync\('npx', .*\.\.\.args\], options\);/, String);
-  const uses = (file: string): boolean => existsSync(file) && /flotilla(', '| )release/.test(readText(file));
+  const uses = (file: string): boolean => existsSync(file) && /flotilla(', '| )(release|deploy)/.test(readText(file));
   if (uses('package.json') || uses('deploy.js')) return [];
   if (old !== undefined && same !== undefined) {
     const added = `+if (!args.includes('--dry-run') && ${step}) process.exit(1);`;
@@ -83,7 +83,9 @@ export function adoptionEdits(project: ViteProject, working: WorkingRules, adopt
     deployEdit(),
     testEdit(),
     pinEdit(adopted),
-    ['Unless your page already does, call `group.upgrade({ timeoutMs: Infinity })` after it opens a group.'],
+    [
+      'Unless your page already does, call `trackSync(group)` or `group.upgrade({ timeoutMs: Infinity })` on each group.',
+    ],
     [
       `A backend that Vite does not build must import \`${working.export}\` from ${index}, and run`,
       `\`npx flotilla release --check-folder ${shown(working.folder)}\` before it starts.`,

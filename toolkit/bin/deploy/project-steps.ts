@@ -1,0 +1,73 @@
+/** Chooses the commands with which `flotilla deploy` checks and builds the project in the current directory. */
+import { existsSync, readFileSync } from 'node:fs';
+import { parseArgs } from 'node:util';
+import { writeLines } from '../../../signaling-server/operations/output.ts';
+import { findPackage } from '../../../src/vite/releases/packages.ts';
+import { Refusal } from '../../../src/vite/releases/refusal.ts';
+
+export type Step = readonly [command: string, ...args: string[]];
+
+type Manifest = Partial<Record<'scripts' | 'dependencies' | 'devDependencies', Readonly<Record<string, string>>>>;
+
+/** Returns a step that runs a command of an installed package, and never downloads one. */
+export const installed = (...words: readonly string[]): Step => ['npx', '--no', '--', ...words];
+
+function readManifest(): Manifest {
+  if (!existsSync('package.json'))
+    throw new Refusal("There is no package.json here. Run this in the project's folder.");
+  return JSON.parse(readFileSync('package.json', 'utf8')) as Manifest;
+}
+
+/** Reads JSON or TOML as text, without the comments that begin a line. */
+const readSettings = (file: string): string =>
+  readFileSync(file, 'utf8').replaceAll(/^\s*(?:(?:\/\/|#).*|\/\*[^]*?\*\/)/gm, '');
+
+/** Returns the package that understands the project's components, and its command. */
+function typeChecker(): { readonly name: string; readonly step: Step } {
+  const { dependencies, devDependencies } = readManifest();
+  const packages = { ...dependencies, ...devDependencies };
+  // The tsconfig.json of Vite's templates has only references, and checks no file by itself.
+  if ('svelte' in packages) {
+    const file = existsSync('tsconfig.app.json') ? './tsconfig.app.json' : './tsconfig.json';
+    return { name: 'svelte-check', step: installed('svelte-check', '--tsconfig', file) };
+  }
+  const mode = /"references"\s*:/.test(readSettings('tsconfig.json')) ? '--build' : '--noEmit';
+  if ('vue' in packages) return { name: 'vue-tsc', step: installed('vue-tsc', mode) };
+  return { name: 'typescript', step: installed('tsc', mode) };
+}
+
+/** Returns the check of the types, or says why there is none. */
+export function typeCheckSteps(): Step[] {
+  const checker = existsSync('tsconfig.json') ? typeChecker() : null;
+  if (checker !== null && findPackage(checker.name, process.cwd()) !== null) return [checker.step];
+  const reason = checker === null ? 'there is no tsconfig.json' : `${checker.name} is not installed`;
+  writeLines(process.stdout, `Not checked: the project's types, because ${reason}.`);
+  return [];
+}
+
+function wranglerConfig(args: readonly string[]): string {
+  const options = { config: { type: 'string', short: 'c' } } as const;
+  const { config } = parseArgs({ args: [...args], options, strict: false }).values;
+  const names =
+    typeof config === 'string' ? [config.replace(/^=/, '')] : ['wrangler.json', 'wrangler.jsonc', 'wrangler.toml'];
+  const file = names.find((name) => existsSync(name));
+  if (file !== undefined) return file;
+  throw new Refusal(
+    `Nothing was deployed, because there is no ${names[0]} here.`,
+    'Copy wrangler.json and worker.js from node_modules/flotilla/examples/board, and set your own "name".',
+    'For another host than Cloudflare, run `npx flotilla release` before you build.',
+  );
+}
+
+/**
+ * Returns the build, unless Wrangler is configured to run one. Without either, it would publish an earlier build.
+ * @throws Refusal if Wrangler has no configuration
+ */
+export function buildSteps(args: readonly string[]): Step[] {
+  const { scripts } = readManifest();
+  const settings = readSettings(wranglerConfig(args));
+  // A build that follows "env" may belong to another environment. Building twice does no harm.
+  const [topLevel = ''] = settings.split(/"env"\s*:/);
+  if (/"build"\s*:\s*\{[^}]*"command"|^\[build\][^[]*^command\b/m.test(topLevel)) return [];
+  return [scripts?.build === undefined ? installed('vite', 'build') : ['npm', 'run', 'build']];
+}
