@@ -1,4 +1,4 @@
-/** The starter's service worker, on a bad network and across deployments. `board-week.spec.ts` has the real board. */
+/** The service worker of `offline()`, on a bad network and across deployments. `board-week.spec.ts` has a real board. */
 import { join } from 'node:path';
 import { openBrowser } from '../scripts/shared/chromium.ts';
 import { Firefox, type FirefoxTab } from './firefox.ts';
@@ -199,6 +199,18 @@ for (const engine of ['Chromium', 'Firefox'] as const) {
       await expectCached(tab, scripts);
       site.fail(everything, disconnect);
       await expectBuild(await open(), 'first');
+    });
+
+    test('serves a site under a path, with its own folder of assets @long', async ({ site, open }) => {
+      site.layout = { base: '/boards/', assetsDir: 'static/built' };
+      await site.deploy('first');
+      const tab = await open();
+      await tab.evaluate(async () => void (await navigator.serviceWorker.ready));
+      await site.deploy('second');
+      await expectBuild(await open(), 'second');
+      site.fail(everything, disconnect);
+      await expectBuild(await open(), 'second');
+      expect(await tab.evaluate(() => caches.keys())).toEqual(['application /boards/']);
     });
 
     test('takes over from the service worker of 0.7.0, and its open tab still works @long', async ({ site, open }) => {

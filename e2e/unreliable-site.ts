@@ -1,15 +1,14 @@
 /**
- * A tiny Vite application with the starter's offline files, on a host that a test can break and redeploy. It builds in
+ * A tiny Vite application with `offline()`, on a host that a test can break and redeploy. It builds in
  * milliseconds. Like many hosts, this one answers a missing file with the page.
  */
 import { once } from 'node:events';
-import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { extname, join } from 'node:path';
 import { build } from 'vite';
-import { preloadLazyChunks } from '../examples/board/preload-lazy-chunks.ts';
-import { at } from '../scripts/shared/pages.ts';
+import { offline } from '../src/vite/index.ts';
 
 /** The starter's offline files in release 0.7.0. */
 const releasedFiles = {
@@ -21,7 +20,8 @@ const releasedFiles = {
       event.respondWith(fetch(request).catch(async () => (await cached()) ?? Response.error()));
     });`,
   'offline.ts': `
-    export async function prepareOfflineStart() {
+    prepareOfflineStart().catch(() => undefined);
+    async function prepareOfflineStart() {
       await navigator.serviceWorker.register('/service-worker.js');
       const chunks = await (await fetch('/build-manifest.json')).json();
       const files = Object.values(chunks).flatMap(({ file, css = [] }) => [file, ...css]);
@@ -37,19 +37,26 @@ const releasedFiles = {
 const sourcesOf = (name: string): Record<string, string> => ({
   'index.html': '<!doctype html><link rel="icon" href="data:,"><script type="module" src="/main.js"></script>',
   'main.js': `
-    import { prepareOfflineStart } from './offline.ts';
-    globalThis.application = { name: '${name}', loadLazily: async () => (await import('./lazy.js')).name };
-    prepareOfflineStart().catch(() => undefined);`,
-  'lazy.js': `export const name = '${name}';`,
+    import './offline.ts';
+    globalThis.application = { name: '${name}', loadLazily: async () => (await import('./lazy.js')).name };`,
+  'offline.ts': '',
+  'lazy.js': `import './lazy.css'; export const name = '${name}';`,
+  'lazy.css': `body::after { content: '${name}' }`,
   'public/about.html': '<!doctype html><title>About</title>',
 });
 
-const types: Readonly<Record<string, string>> = { '.js': 'text/javascript', '.json': 'application/json' };
+const types: Readonly<Record<string, string>> = {
+  '.css': 'text/css',
+  '.js': 'text/javascript',
+  '.json': 'application/json',
+};
 
 /** Responds in place of the host. The response already has the headers of the file. */
 export type Fault = (response: ServerResponse, file: Buffer) => void;
 
 export class UnreliableSite {
+  /** Vite's `base` and `build.assetsDir` for the next deployments. */
+  layout = { base: '/', assetsDir: 'assets' };
   readonly #folder: string;
   readonly #server = createServer(({ url = '/' }, response) => this.#respond(url, response));
   #files = new Map<string, Buffer>();
@@ -70,22 +77,23 @@ export class UnreliableSite {
   }
 
   /**
-   * Replaces all files with the build of this name, and returns the paths of its scripts.
+   * Replaces all files with the build of this name, and returns the paths of its scripts and styles.
    * @param isReleased whether the build has the offline files of 0.7.0
    */
   async deploy(name: string, isReleased = false): Promise<string[]> {
     const root = this.#folder;
     mkdirSync(join(root, 'public'), { recursive: true });
-    cpSync(at('examples/board/public/service-worker.js'), join(root, 'public/service-worker.js'));
-    cpSync(at('examples/board/src/offline.ts'), join(root, 'offline.ts'));
+    rmSync(join(root, 'public/service-worker.js'), { force: true });
     const sources = { ...sourcesOf(name), ...(isReleased && releasedFiles) };
     for (const [path, text] of Object.entries(sources)) writeFileSync(join(root, path), text);
-    const plugins = isReleased ? [] : [preloadLazyChunks];
-    await build({ root, plugins, configFile: false, logLevel: 'error', build: { manifest: 'build-manifest.json' } });
+    const plugins = isReleased ? [] : offline();
+    const { base, assetsDir } = this.layout;
+    const manifest = isReleased && 'build-manifest.json';
+    await build({ root, base, plugins, configFile: false, logLevel: 'error', build: { assetsDir, manifest } });
 
     const built = readdirSync(join(root, 'dist'), { recursive: true, encoding: 'utf8' }).filter(extname);
-    this.#files = new Map(built.map((path) => [`/${path}`, readFileSync(join(root, 'dist', path))]));
-    return [...this.#files.keys()].filter((path) => path.startsWith('/assets/'));
+    this.#files = new Map(built.map((path) => [base + path, readFileSync(join(root, 'dist', path))]));
+    return [...this.#files.keys()].filter((path) => path.startsWith(`${base}${assetsDir}/`));
   }
 
   remove(path: string): void {
@@ -102,7 +110,7 @@ export class UnreliableSite {
   }
 
   #respond(path: string, response: ServerResponse): void {
-    const name = this.#files.has(path) ? path : '/index.html';
+    const name = this.#files.has(path) ? path : `${this.layout.base}index.html`;
     const file = this.#files.get(name) ?? Buffer.of();
     response.setHeader('content-type', types[extname(name)] ?? 'text/html');
     response.setHeader('cache-control', 'max-age=0, must-revalidate');

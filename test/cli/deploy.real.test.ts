@@ -1,13 +1,16 @@
 /**
- * Runs the starter's `deploy.js` under real package managers. Nothing is published: its `npx` is a script that prints
+ * Runs `flotilla deploy` under real package managers. Nothing is published: its `npx` is a script that prints
  * its arguments.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { pluginName } from '../../src/vite/releases/settings.ts';
+import { compileCommand } from '../compiled-command.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
+import { type Files, ProjectFolder } from '../vite/releases/project-folder.ts';
 
 const managers = {
   npm10: ['npm@10.8.2', 'bin/npm-cli.js'],
@@ -25,9 +28,8 @@ afterAll(() => rmSync(tools, { recursive: true, force: true }));
 
 const newNode = "Object.defineProperty(process.versions, 'node', { value: '24.0.0' });";
 
-function copyScript(to: string): void {
-  for (const name of ['deploy.js', 'deploy']) cpSync(`examples/board/${name}`, join(to, name), { recursive: true });
-}
+const flotilla = resolve(await compileCommand('toolkit/bin/cli.ts'));
+const wranglerWithBuild = '{ "build": { "command": "npm run build" } }';
 
 interface Setup {
   /** The content of the user's `.npmrc`. */
@@ -39,13 +41,16 @@ interface Setup {
 function projectWith(manager: keyof typeof managers, { npmrc = '', variables }: Setup = {}): (line: string) => string {
   const cwd = temporaryFolder();
   const cli = join(tools, 'node_modules', manager, managers[manager][1]);
-  const scripts = { deploy: 'node --import ./new-node.js deploy.js', outer: `node "${cli}" run deploy` };
+  const scripts = { deploy: 'flotilla deploy', outer: `node "${cli}" run deploy` };
   writeFileSync(join(cwd, 'package.json'), JSON.stringify({ type: 'module', scripts }));
   writeFileSync(join(cwd, 'new-node.js'), newNode);
-  copyScript(cwd);
+  writeFileSync(join(cwd, 'wrangler.json'), wranglerWithBuild);
   const bin = join(cwd, 'node_modules/.bin');
   mkdirSync(bin, { recursive: true });
   writeFileSync(join(bin, 'npx'), '#!/bin/sh\nshift\necho "$*" | sed "s/^-- //; s/^wrangler@4/wrangler/"\n', {
+    mode: 0o755,
+  });
+  writeFileSync(join(bin, 'flotilla'), `#!/bin/sh\nexec node --import ./new-node.js "${flotilla}" "$@"\n`, {
     mode: 0o755,
   });
   const HOME = temporaryFolder();
@@ -85,6 +90,12 @@ describe.each(['npm10', 'npm11'] as const)('%s', (npm) => {
     expect(run('-s --prefix . run deploy --if-present')).toBe('wrangler deploy');
   });
 
+  test('runs without a script, and refuses the options that `npm exec` keeps', () => {
+    const run = projectWith(npm);
+    expect(run('exec --no -- flotilla deploy -e staging')).toBe('wrangler deploy -e staging');
+    expect(run('exec flotilla deploy -e staging')).toBe('refused');
+  });
+
   test('deploys whatever the settings are, and still refuses the same ones as options', () => {
     const npmrc = 'save-exact=true\r\ntag=next\r\nname = Ann\r\nshamefully-hoist=true\r\nuser-agent=mine\r\n';
     const run = projectWith(npm, { npmrc, variables: { NPM_CONFIG_CACHE: temporaryFolder(), npm_config_python: 'p' } });
@@ -116,29 +127,91 @@ test('refuses an option that Yarn 1 drops before the script', () => {
   expect(projectWith('yarn1')('run --dry-run deploy')).toBe('refused');
 });
 
-/** Runs the script itself, and returns the commands that it has started. */
-function stepsOf(args: readonly string[], { failing = 'nothing', hasReleases = true } = {}): string[] {
-  const cwd = temporaryFolder();
-  writeFileSync(join(cwd, 'package.json'), '{ "type": "module" }');
-  writeFileSync(join(cwd, 'new-node.js'), newNode);
-  copyScript(cwd);
-  if (hasReleases) mkdirSync(join(cwd, 'releases'));
-  const npx = `#!/bin/sh\necho "$*" >> steps\ncase "$*" in *"${failing}") exit 1;; esac\n`;
-  writeFileSync(join(cwd, 'npx'), npx, { mode: 0o755 });
-  spawnSync(process.execPath, ['--import', './new-node.js', 'deploy.js', ...args], { cwd, env: { PATH: cwd } });
-  return readFileSync(join(cwd, 'steps'), 'utf8').match(/(?<=^--no -- |^--yes ).*/gm) ?? [];
+interface Project {
+  /** The end of the command that fails. */
+  readonly failing?: string;
+  readonly files?: Files;
+  readonly without?: string;
+  readonly packages?: readonly string[];
 }
 
+/** Runs the command without a package manager, and returns the steps that it has started. */
+function deploy(args: readonly string[], { failing = 'nothing', files, without, packages = ['typescript'] }: Project) {
+  const program = `#!/bin/sh\necho "$*$NODE_ENV" >> steps\ncase "$*" in *"${failing}") exit 3;; esac\n`;
+  const devDependencies = Object.fromEntries(packages.map((name) => [name, '*']));
+  const plugin = { name: pluginName, api: { file: 'rules.js', export: 'machine', folder: 'frozen' } };
+  const project = new ProjectFolder({
+    'package.json': JSON.stringify({ type: 'module', devDependencies }),
+    'tsconfig.json': '{}',
+    'wrangler.json': wranglerWithBuild,
+    'vite.config.js': `export default ${JSON.stringify({ plugins: [plugin] })};`,
+    'frozen/index.js': '',
+    'new-node.js': newNode,
+    npm: program,
+    npx: program,
+    steps: '',
+    ...files,
+  });
+  for (const name of ['npm', 'npx']) chmodSync(project.at(name), 0o755);
+  for (const name of packages) project.install(name, {}, '');
+  symlinkSync(resolve('node_modules/vite'), project.at('node_modules/vite'));
+  if (without !== undefined) project.remove(without);
+  const options = { cwd: project.root, env: { PATH: project.root }, encoding: 'utf8' } as const;
+  const ended = spawnSync(process.execPath, ['--import', './new-node.js', flotilla, 'deploy', ...args], options);
+  const steps =
+    project
+      .read('steps')
+      .replaceAll(/^(--no --|--yes) /gm, '')
+      .match(/.+/g) ?? [];
+  return { ...ended, steps };
+}
+
+const stepsOf = (args: readonly string[], project: Project = {}): string[] => deploy(args, project).steps;
+
 test('a deployment compiles and releases first, and stops if either fails', () => {
-  expect(stepsOf([])).toEqual(['tsc', 'flotilla release', 'wrangler@4 deploy', 'flotilla release --check']);
-  expect(stepsOf([], { failing: 'tsc' })).toEqual(['tsc']);
-  expect(stepsOf([], { failing: 'release' })).toEqual(['tsc', 'flotilla release']);
+  expect(stepsOf([])).toEqual(['tsc --noEmit', 'flotilla release', 'wrangler@4 deploy', 'flotilla release --check']);
+  expect(deploy([], { failing: '--noEmit' })).toMatchObject({ status: 3, steps: ['tsc --noEmit'] });
+  expect(stepsOf([], { failing: 'release' })).toEqual(['tsc --noEmit', 'flotilla release']);
 });
 
 test('a dry run and --help release nothing, and changed rules do not reach Wrangler', () => {
   const dryRun = ['flotilla release --dry-run', 'flotilla release --check', 'wrangler@4 deploy --dry-run'];
   expect(stepsOf(['--dry-run'])).toEqual(dryRun);
   expect(stepsOf(['--dry-run'], { failing: '--check' })).toEqual(dryRun.slice(0, 2));
-  expect(stepsOf(['--dry-run'], { hasReleases: false })).toEqual([dryRun[0], dryRun[2]]);
-  expect(stepsOf(['--help'])).toEqual(['wrangler@4 deploy --help']);
+  expect(stepsOf(['--dry-run'], { failing: '--check', without: 'frozen' })).toEqual(dryRun);
+  expect(stepsOf(['--help'])).toEqual([]);
+  expect(stepsOf(['--', '--help'])).toEqual(['wrangler@4 deploy --help']);
+});
+
+test.each([
+  ['tsc --build', ['typescript', 'react']],
+  ['vue-tsc --build', ['typescript', 'vue', 'vue-tsc']],
+  ['svelte-check --tsconfig ./tsconfig.app.json', ['typescript', 'svelte', 'svelte-check']],
+])("a deployment of one of Vite's templates starts with %s", (step, packages) => {
+  const files = { 'tsconfig.json': '{ "files": [], "references": [] }', 'tsconfig.app.json': '{}' };
+  expect(stepsOf([], { files, packages })[0]).toBe(step);
+});
+
+test.each<[string, Project]>([
+  ['there is no tsconfig.json', { without: 'tsconfig.json' }],
+  ['vue-tsc is not installed', { packages: ['typescript', 'vue'] }],
+])('a deployment says that it skips the types if %s', (reason, project) => {
+  const { stdout, steps } = deploy([], project);
+  expect(stdout).toContain(`Not checked: the project's types, because ${reason}.`);
+  expect(steps).toEqual(['flotilla release', 'wrangler@4 deploy', 'flotilla release --check']);
+});
+
+test('a deployment builds after the release, unless Wrangler does', () => {
+  const afterRelease = (files: Files, ...args: string[]): unknown => stepsOf(args, { files })[2];
+  expect(afterRelease({ 'wrangler.json': `// ${wranglerWithBuild}\n{}` })).toBe('vite build');
+  const scripts = '{ "type": "module", "scripts": { "build": "vite build" } }';
+  expect(afterRelease({ 'a.toml': '', 'package.json': scripts }, '-c', 'a.toml')).toBe('run build');
+  expect(afterRelease({ 'a.toml': '[build]\ncommand = "make"' }, '--config=a.toml')).toMatch(/^wrangler/);
+});
+
+test('a deployment releases nothing without a configuration of Wrangler, or on an old Node', () => {
+  expect(deploy([], { without: 'wrangler.json' })).toMatchObject({ status: 1, steps: [] });
+  const { stderr, steps } = deploy([], { files: { 'new-node.js': newNode.replace('24.0.0', '22.18.0') } });
+  expect(stderr).toContain('needs Node 22.19');
+  expect(steps).toEqual([]);
 });
