@@ -43,7 +43,7 @@ async function start(role: 'leader' | 'follower') {
     group,
     clock,
     random: randomBytes,
-    member: () => ({ id, role, configuration, isEmpty: false, hasQuorum: true, time: 0, read }),
+    member: () => ({ id, role, configuration, isEmpty: false, hasQuorum: true, halted: null, time: 0, read }),
     table: () => table,
     act: (operation) => Promise.resolve(table.act(operation, owner, at)),
     linked: () => links,
