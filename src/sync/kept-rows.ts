@@ -1,0 +1,125 @@
+/** Converts between commands and kept rows, and decides what a row means to this page's code. */
+import { crc32c } from '../encoding/crc32c.ts';
+import { RaftError } from '../errors.ts';
+import { convertPayload } from '../machine/command-conversion.ts';
+import { decodeCommand, encodeCommand } from '../machine/log-command.ts';
+import type { KeptReview, KeptRow } from '../storage/kept-table.ts';
+import type { SyncContext } from './context.ts';
+
+/** A wrapper, because null and undefined can be commands. */
+export interface Readable {
+  readonly command: unknown;
+}
+
+/** Distinguishes texts in an id, which must not contain them. */
+export const checksumOf = (text: string): number => crc32c(new TextEncoder().encode(text));
+
+export function storedError({ code, message, userMessage, outcome }: RaftError): NonNullable<KeptRow['error']> {
+  return { code, message, userMessage, outcome };
+}
+
+export function errorOf({ error }: KeptRow): RaftError {
+  if (!error) return new RaftError('COMMAND_OUTDATED', 'another release has kept the command');
+  return new RaftError(error.code, error.message, { userMessage: error.userMessage, outcome: error.outcome });
+}
+
+/** The error that has stopped or halted the group, whose state then decides nothing. */
+export function blockingError({ group }: SyncContext): RaftError | null {
+  const { stopped, halted } = group.control.observables;
+  return stopped.value ?? halted.value;
+}
+
+/** Returns undefined if this code's schema refuses the command. */
+export function payloadOf({ group }: SyncContext, command: unknown): Uint8Array | undefined {
+  try {
+    // IndexedDB would store the whole pooled buffer of a view, with other commands in it.
+    return encodeCommand(group.control.machine, command).slice();
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns a row's command in this code's version; null if it has none, or cannot be converted. */
+export function commandOf({ group }: SyncContext, { payload }: KeptRow): Readable | null {
+  const { machine } = group.control;
+  if (payload === undefined) return null;
+  try {
+    const converted = convertPayload(machine, payload, machine.version);
+    return converted instanceof RaftError ? null : decodeCommand(machine, converted);
+  } catch {
+    return null;
+  }
+}
+
+const onlyText = (value: unknown): string | undefined => (typeof value === 'string' ? value : undefined);
+
+export function describeCommand(context: SyncContext, command: unknown): string | undefined {
+  return onlyText(context.guarded(() => context.options.describe?.(command)));
+}
+
+/** Returns the user's words in a row, even if another release has written its command. */
+export function describeRow(context: SyncContext, row: KeptRow): string | undefined {
+  if (row.review?.text !== undefined) return row.review.text;
+  const readable = commandOf(context, row);
+  if (readable !== null) return describeCommand(context, readable.command);
+  const raw = row.payload && decodeCommand(context.group.control.machine, row.payload);
+  try {
+    return raw ? onlyText(context.options.describe?.(raw.command)) : undefined;
+  } catch {
+    // `describe` was not written for this command, so its error is no fault of the application.
+    return undefined;
+  }
+}
+
+/** Returns a row without a command, dated now. */
+export function newRow({ environment, host }: SyncContext, id: string, review: KeptReview): KeptRow {
+  return { id, time: Math.floor(environment.clock.wallTime()), index: host.appliedIndex(), review };
+}
+
+function ownRules({ group }: SyncContext): string | number {
+  const { fingerprint, version } = group.control.machine;
+  return fingerprint ?? version;
+}
+
+export function waitingReview(context: SyncContext, text: string | undefined): KeptReview {
+  return { fate: 'waiting', text, awaits: ownRules(context) };
+}
+
+/** Whether this code sends a row unasked. A command of other rules may mean something else here, so its user decides. */
+export function awaitsOwnRules(context: SyncContext, { review, payload }: KeptRow): boolean {
+  return review?.fate === 'waiting' && review.awaits === ownRules(context) && payload !== undefined;
+}
+
+/**
+ * Whether only the group's earlier rules are to blame for a refusal.
+ * @param wasBehind whether those rules were in force at the refusal. The upgrade may have happened since.
+ */
+export function needsUpgrade(context: SyncContext, command: unknown, { code }: RaftError, wasBehind = false): boolean {
+  const { group, host } = context;
+  if (code !== 'REJECTED' && code !== 'VERSION_NOT_IN_FORCE') return false;
+  if (blockingError(context) !== null || !host.isOwnSite()) return false;
+  const isBehind = group.versions.pendingUpgrade !== null;
+  if (!isBehind && !wasBehind) return false;
+  const upgraded = host.preview(command, isBehind ? 'upgraded' : 'in-force');
+  if (code === 'VERSION_NOT_IN_FORCE') return !(upgraded instanceof RaftError);
+  // If the earlier rules accept it by now too, it has lost a conflict, and must not be sent days later.
+  return upgraded === 'applied' && (!isBehind || host.preview(command, 'in-force') !== 'applied');
+}
+
+/** Whether the application finds a change in the committed state. */
+export function isInState(context: SyncContext, command: unknown, text = ''): boolean {
+  if (blockingError(context) !== null) return false;
+  return context.guarded(() => context.options.retry?.({ command, text }, context.group.state)) === null;
+}
+
+/** Asks the application about a failed change. Returns the row to list, or null to drop it. */
+export function asFailed(context: SyncContext, row: KeptRow, error: RaftError): KeptRow | null {
+  const readable = commandOf(context, row);
+  const text = describeRow(context, row);
+  if (readable !== null) {
+    if (context.guarded(() => context.options.onError?.(error, readable.command)) === false) return null;
+    if (isInState(context, readable.command, text)) return null;
+  }
+  const index = row.index ?? context.host.appliedIndex();
+  return { ...row, index, error: storedError(error), review: { fate: 'failed', text } };
+}
