@@ -1,0 +1,80 @@
+/**
+ * Follows each pending command of a tab, whoever has proposed it, until the outbox has it or it ends. It passes on the
+ * failures that `FailureSource` does not report, and whose commands would otherwise be lost.
+ */
+import type { RaftError } from '../errors.ts';
+import type { Proposed } from '../group/proposing.ts';
+import type { ProposalHandle } from '../member/commands/proposal.ts';
+import type { SyncContext } from './context.ts';
+import type { FailureReview } from './failure-review.ts';
+
+interface Call {
+  readonly proposal: ProposalHandle;
+  readonly stored: Promise<boolean>;
+  readonly setStored: (isStored: boolean | Promise<boolean>) => void;
+  /** Whether a row keeps the change until the outbox has it. */
+  isTaking: boolean;
+}
+
+/** Calls `listener` when there may be new pending commands, and before any of them can settle. */
+export function onPending({ group, signal }: SyncContext, listener: () => void): void {
+  signal.addEventListener('abort', group.on('pending', listener));
+  signal.addEventListener('abort', group.control.observables.optimistic.onLocalChange(listener));
+}
+
+export class CallWatch {
+  readonly #context: SyncContext;
+  readonly #review: FailureReview;
+  /** By the call's `settled`. */
+  readonly #calls = new Map<Promise<unknown>, Call>();
+
+  constructor(context: SyncContext, review: FailureReview) {
+    this.#context = context;
+    this.#review = review;
+    onPending(context, () => this.#scan());
+    this.#scan();
+  }
+
+  /** Marks a new call as the tracker's own. Returns its `Sent.stored`, or null if `propose` has refused it. */
+  adopt({ settled }: Proposed<unknown>, isTaking = false): Promise<boolean> | null {
+    if (!this.#calls.has(settled)) this.#scan();
+    const call = this.#calls.get(settled);
+    if (call === undefined) return null;
+    call.isTaking = isTaking;
+    this.#review.submitted.add(call.proposal);
+    return call.stored;
+  }
+
+  #scan(): void {
+    const { proposing, replica } = this.#context.group.control;
+    for (const proposal of replica().member.proposals) {
+      const settled = proposing.settledOf(proposal);
+      if (settled === undefined) continue;
+      const call = this.#calls.get(settled) ?? this.#follow(proposal, settled);
+      if (proposal.outboxState === 'kept') call.setStored(true);
+    }
+  }
+
+  #follow(proposal: ProposalHandle, settled: Promise<unknown>): Call {
+    let setStored: Call['setStored'] = () => undefined;
+    const stored = new Promise<boolean>((resolve) => (setStored = resolve));
+    const call: Call = { proposal, stored, setStored, isTaking: false };
+    const end: Call['setStored'] = (isStored) => {
+      this.#calls.delete(settled);
+      setStored(isStored);
+    };
+    this.#calls.set(settled, call);
+    settled.then(
+      () => end(true),
+      (error: RaftError) => end(this.#failed(call, error)),
+    );
+    return call;
+  }
+
+  #failed({ proposal, isTaking }: Call, error: RaftError): boolean | Promise<boolean> {
+    // The outbox has the command, or exchanges it for a row.
+    if (proposal.outboxState === 'kept') return true;
+    if (isTaking || error.code === 'ABORTED') return false;
+    return this.#review.keepUnstored(proposal, error);
+  }
+}
