@@ -1,0 +1,204 @@
+/** Proposes a tracker's commands: new ones, and those that leave the list of kept changes. */
+import { validateFunction } from '../arguments.ts';
+import { RaftError } from '../errors.ts';
+import type { CommandOptions, Proposed } from '../group/proposing.ts';
+import type { KeptReview, KeptRow } from '../storage/kept-table.ts';
+import type { CallWatch } from './call-watch.ts';
+import type { Sent, SyncContext } from './context.ts';
+import type { KeptList } from './kept-list.ts';
+import {
+  asFailed,
+  awaitsOwnRules,
+  blockingError,
+  commandOf,
+  describeCommand,
+  errorOf,
+  needsUpgrade,
+  newRow,
+  payloadOf,
+  type Readable,
+  storedError,
+  waitingReview,
+} from './kept-rows.ts';
+import { predict } from './result-watch.ts';
+
+type ProposeListener = (proposed: Proposed<unknown>) => void;
+
+export class ChangeSender {
+  readonly #context: SyncContext;
+  readonly #list: KeptList;
+  readonly #calls: CallWatch;
+  readonly #listeners = new Set<{ readonly call: ProposeListener }>();
+
+  constructor(context: SyncContext, list: KeptList, calls: CallWatch) {
+    this.#context = context;
+    this.#list = list;
+    this.#calls = calls;
+  }
+
+  onPropose(call: ProposeListener): () => void {
+    validateFunction(call, 'listener');
+    const listener = { call };
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  #announce(proposed: Proposed<unknown>): void {
+    for (const { call } of [...this.#listeners]) this.#context.guarded(() => call(proposed));
+  }
+
+  #propose(command: unknown, options: CommandOptions = {}): Proposed<unknown> {
+    const proposed = this.#context.group.propose(command, { ...options, timeoutMs: Infinity });
+    proposed.catch(() => undefined);
+    return proposed;
+  }
+
+  /** Returns the error of a call that has failed before the outbox had its command. */
+  #failureOf(proposed: Proposed<unknown>): RaftError {
+    const context = this.#context;
+    return (
+      predict(context, proposed)?.error ??
+      blockingError(context) ??
+      new RaftError('INVALID_ARGUMENT', 'the command cannot be proposed')
+    );
+  }
+
+  send(command: unknown, expiresInMs: number): Sent {
+    const context = this.#context;
+    const withdrawal = new AbortController();
+    const proposed = this.#propose(command, { expiresInMs, signal: withdrawal.signal });
+    const stored = this.#calls.adopt(proposed);
+    if (stored !== null && predict(context, proposed)?.kind !== 'rejected') {
+      this.#announce(proposed);
+      return { proposed, stored };
+    }
+    const error = this.#failureOf(proposed);
+    // The driver has not run yet, so the command reaches neither the disk nor a peer.
+    withdrawal.abort();
+    const waits = expiresInMs === Infinity && needsUpgrade(context, command, error);
+    const payload = waits ? payloadOf(context, command) : undefined;
+    if (payload === undefined) return { error, stored: Promise.resolve(false) };
+    const row = newRow(context, this.#list.newId(), waitingReview(context, describeCommand(context, command)));
+    return { stored: this.#list.put([{ ...row, payload }]) };
+  }
+
+  /**
+   * Sends a kept change again, unless another tab has dealt with it.
+   * @throws RaftError the reason why it stays listed
+   */
+  retry(id: string): Promise<void> {
+    return this.#list.locked(async () => {
+      const context = this.#context;
+      const row = this.#list.get(id);
+      if (row === undefined) return;
+      this.#checkRunning();
+      const fitted = this.#fit(commandOf(context, row), row.review?.text ?? '');
+      if (fitted === 'in-state') return this.#list.discard(id);
+      if (fitted === null) throw errorOf(row);
+      const error = await this.#move(row, fitted.command);
+      if (error === null) return;
+      // A refusal of the retry says nothing about a first attempt whose outcome is unknown.
+      if (row.error?.outcome === 'unknown') throw error;
+      await this.#list.put([this.#refused(row, fitted.command, error)]);
+    });
+  }
+
+  /** See `Changes.sendOnce`. */
+  sendOnce(id: string, command: unknown, text: string): Promise<boolean> {
+    return this.#list.locked(async () => {
+      const context = this.#context;
+      if (this.#list.isTaken(id)) return true;
+      this.#checkRunning();
+      const row = { ...newRow(context, id, { fate: 'failed', text }), payload: payloadOf(context, command) };
+      const refusal = context.host.preview(command, 'in-force');
+      const mustFit = refusal instanceof RaftError && !needsUpgrade(context, command, refusal);
+      const fitted = (mustFit ? this.#fit({ command }, text) : null) ?? { command };
+      // The row has an id of its own, because `id` gets a tombstone. A crash can come between the two writes.
+      const keptId = `${id}.kept`;
+      if (fitted !== 'in-state' && !this.#list.knows(keptId)) {
+        const error = await this.#move(row, fitted.command);
+        if (error === null) return true;
+        await this.#list.put([this.#refused({ ...row, id: keptId }, fitted.command, error)]);
+      }
+      if (this.#list.unwritten.some((unwritten) => unwritten.id === keptId)) return false;
+      await this.#list.take([id]);
+      return true;
+    });
+  }
+
+  /** The rows whose upgrade has happened. */
+  get due(): readonly KeptRow[] {
+    const { group } = this.#context;
+    const waiting = this.#list.rows.filter((row) => awaitsOwnRules(this.#context, row));
+    if (waiting.length === 0) return [];
+    // A replica that is still loading knows no version, and so no pending upgrade either.
+    return group.control.replica().hasState && group.versions.pendingUpgrade === null ? waiting : [];
+  }
+
+  /** Sends the rows that are `due`, in order, under the list's lock. */
+  async sendDue(): Promise<void> {
+    for (const row of this.due) {
+      const readable = commandOf(this.#context, row);
+      const error = readable === null ? errorOf(row) : await this.#move(row, readable.command);
+      if (error === null) continue;
+      const failed = asFailed(this.#context, row, error);
+      await (failed === null ? this.#list.discard(row.id) : this.#list.put([failed]));
+    }
+  }
+
+  #checkRunning(): void {
+    const error = blockingError(this.#context);
+    if (error !== null) throw error;
+  }
+
+  /** Applies the option `retry`. Returns null if that gives no command, or throws. */
+  #fit(readable: Readable | null, text: string): Readable | 'in-state' | null {
+    const context = this.#context;
+    const { retry } = context.options;
+    if (retry === undefined) return readable;
+    const command = context.guarded(() => retry({ command: readable?.command, text }, context.state()));
+    if (command === null) return 'in-state';
+    return command === undefined ? null : { command };
+  }
+
+  /** Returns a row as it is after `command`, which was to replace it, has been refused. */
+  #refused(row: KeptRow, command: unknown, error: RaftError): KeptRow {
+    const context = this.#context;
+    const text = row.review?.text;
+    const payload = needsUpgrade(context, command, error) ? payloadOf(context, command) : undefined;
+    const review: KeptReview = payload ? waitingReview(context, text) : { fate: 'failed', text };
+    return { ...row, payload: payload ?? row.payload, error: storedError(error), review };
+  }
+
+  /**
+   * Exchanges a row for a pending command. Resolves with null once the row is taken, or with the reason why it is not.
+   * @throws RaftError if the group stops or halts, or the table fails
+   */
+  async #move(row: KeptRow, command: unknown): Promise<RaftError | null> {
+    const { host } = this.#context;
+    this.#checkRunning();
+    const preview = host.preview(command, 'in-force');
+    if (preview instanceof RaftError) return preview;
+    if (!host.failures.canTake) return this.#takeThenPropose(row, command);
+
+    const proposed = host.failures.taking(row.id, () => this.#propose(command));
+    const stored = this.#calls.adopt(proposed, true);
+    if (stored !== null) this.#announce(proposed);
+    if (await stored) {
+      this.#list.wereTaken([row.id]);
+      return null;
+    }
+    // After a stop, only the disk knows whether the row or the outbox has the change.
+    this.#checkRunning();
+    return this.#failureOf(proposed);
+  }
+
+  /** Without a shared transaction, this order sends a change at most once. */
+  async #takeThenPropose(row: KeptRow, command: unknown): Promise<null> {
+    if (!(await this.#list.take([row.id]))) return null;
+    const proposed = this.#propose(command);
+    if (this.#calls.adopt(proposed) !== null) this.#announce(proposed);
+    else await this.#list.put([this.#refused({ ...row, id: this.#list.newId() }, command, this.#failureOf(proposed))]);
+    return null;
+  }
+}
