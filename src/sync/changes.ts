@@ -1,0 +1,195 @@
+/**
+ * Sends a user's changes, and keeps those that fail. A stored change is in one outbox or in one kept row, until it is
+ * applied or discarded. This file assembles the parts, and decides when the list is read and worked on.
+ */
+import { callOptions, flag, milliseconds } from '../arguments.ts';
+import { pause } from '../clock.ts';
+import type { RaftError } from '../errors.ts';
+import type { KeptRow } from '../storage/kept-table.ts';
+import { CallWatch } from './call-watch.ts';
+import { keptNotices, kindOf, unlikelyNotices } from './change-notices.ts';
+import { ChangeSender } from './change-sender.ts';
+import type { Changes, Sent, SyncContext } from './context.ts';
+import { FailureReview } from './failure-review.ts';
+import { KeptList } from './kept-list.ts';
+import { blockingError, newRow, payloadOf, storedError } from './kept-rows.ts';
+import { watchResults } from './result-watch.ts';
+import { StarterImport } from './starter-import.ts';
+import type { SubmitOptions, SyncNotice } from './types.ts';
+
+/** The pause after the table has failed. */
+const retryMs = 2000;
+
+const validateOptions = /* @__PURE__ */ callOptions<SubmitOptions>({ quiet: flag, expiresInMs: milliseconds });
+
+export function createChanges(context: SyncContext): Changes {
+  return new TrackedChanges(context);
+}
+
+class TrackedChanges implements Changes {
+  readonly #context: SyncContext;
+  readonly #list: KeptList;
+  readonly #review: FailureReview;
+  readonly #sender: ChangeSender;
+  readonly #import: StarterImport;
+  readonly #scanForResults: () => void;
+  #reported: RaftError | 'erased' | null = null;
+  #readFailure: { readonly error: unknown } | null = null;
+  /** `stale`: a read is in flight, but the table may have changed since it began. */
+  #reading: 'idle' | 'busy' | 'stale' = 'idle';
+  #isWorking = false;
+  /** The last value of `pendingInOtherTabs`. */
+  #elsewhere: number;
+  /** How many commands have left other tabs' outboxes since the last read. Each may have become a row. */
+  #unaccounted = 0;
+
+  constructor(context: SyncContext) {
+    const { environment, group, signal } = context;
+    this.#context = context;
+    this.#list = new KeptList(context);
+    this.#review = new FailureReview(context, this.#list);
+    this.#sender = new ChangeSender(context, this.#list, new CallWatch(context, this.#review));
+    this.#import = new StarterImport(context, this.#list);
+    this.#scanForResults = watchResults(context, this.#list);
+    this.#elsewhere = group.pendingInOtherTabs.getSnapshot();
+    environment.listen((event) => {
+      const isAnnounced = event.kind === 'broadcast' && event.group === group.id;
+      if (isAnnounced || event.kind === 'focus' || event.kind === 'resume') this.#reread();
+    }, signal);
+    this.#list.changed();
+    this.#reread();
+  }
+
+  get isLoaded(): boolean {
+    return this.#list.isLoaded && this.#readFailure === null;
+  }
+
+  readonly onPropose: Changes['onPropose'] = (listener) => this.#sender.onPropose(listener);
+
+  send(command: unknown, options: SubmitOptions = {}): Sent {
+    const { quiet = false, expiresInMs = Infinity } = validateOptions(options);
+    const sent = this.#sender.send(command, expiresInMs);
+    this.report(quiet ? null : (sent.error ?? null));
+    return sent;
+  }
+
+  sendOnce(id: string, command: unknown, text: string): Promise<boolean> {
+    return this.#sender.sendOnce(id, command, text).catch(() => false);
+  }
+
+  isTaken(id: string): boolean {
+    return this.#list.isTaken(id);
+  }
+
+  keep(id: string, command: unknown, text: string, error: RaftError): Promise<boolean> {
+    const list = this.#list;
+    const payload = payloadOf(this.#context, command);
+    const row = { ...newRow(this.#context, id, { fate: 'failed', text }), payload, error: storedError(error) };
+    return list.locked(async () => list.isTaken(id) || list.isOnDisk(id) || list.put([row])).catch(() => false);
+  }
+
+  report(reason: RaftError | 'erased' | null): void {
+    this.#reported = reason;
+    this.#context.changed();
+  }
+
+  counts(): ReturnType<Changes['counts']> {
+    const kinds = this.#list.rows.map(kindOf);
+    const isRefusalShown = this.#reported !== null && this.#reported !== 'erased';
+    return {
+      settling: this.#review.count + this.#import.missing.length + this.#unaccounted + this.#justLeftOtherTabs(),
+      waiting: kinds.filter((kind) => kind === 'waiting').length,
+      refused: kinds.filter((kind) => kind === 'refused').length + (isRefusalShown ? 1 : 0),
+    };
+  }
+
+  #justLeftOtherTabs(): number {
+    return Math.max(0, this.#elsewhere - this.#context.group.pendingInOtherTabs.getSnapshot());
+  }
+
+  notices(): readonly SyncNotice[] {
+    const context = this.#context;
+    const { texts } = context;
+    const notices = [...keptNotices(context, this.#list, this.#sender), ...unlikelyNotices(context)];
+    if (this.#readFailure !== null) {
+      notices.push({ id: 'kept-unread', kind: 'error', text: texts.error(this.#readFailure.error), actions: [] });
+    }
+    if (this.#reported !== null) {
+      const text = this.#reported === 'erased' ? texts.erased : texts.error(this.#reported);
+      notices.push({
+        id: 'reported',
+        kind: 'error',
+        text,
+        actions: [context.action(texts.ok, () => this.report(null))],
+      });
+    }
+    return notices;
+  }
+
+  reconcile(): void {
+    const left = this.#justLeftOtherTabs();
+    this.#elsewhere = this.#context.group.pendingInOtherTabs.getSnapshot();
+    this.#unaccounted += left;
+    if (left > 0) this.#reread();
+    this.#scanForResults();
+    this.#review.watchOthers();
+    if (this.#list.isLoaded && !this.#isWorking && this.#hasWork()) void this.#work();
+  }
+
+  #reread(): void {
+    if (this.#reading === 'idle') void this.#readUntilCurrent();
+    else this.#reading = 'stale';
+  }
+
+  async #readUntilCurrent(): Promise<void> {
+    const { environment, signal } = this.#context;
+    this.#reading = 'stale';
+    while (this.#reading === 'stale' && !signal.aborted) {
+      this.#reading = 'busy';
+      try {
+        await this.#list.read();
+        this.#readFailure = null;
+      } catch (error) {
+        this.#readFailure = { error };
+        this.#reading = 'stale';
+        this.#context.changed();
+        await pause(environment.clock, retryMs);
+      }
+    }
+    this.#reading = 'idle';
+    this.#unaccounted = 0;
+    this.#context.changed();
+  }
+
+  #erased(): readonly KeptRow[] {
+    const erasedAt = this.#context.host.erasedAt();
+    return this.#list.rows.filter(({ index }) => index !== undefined && index < erasedAt);
+  }
+
+  #hasWork(): boolean {
+    const due = [this.#erased(), this.#list.unwritten, this.#review.due, this.#sender.due];
+    return this.#import.isDue || due.some((rows) => rows.length > 0);
+  }
+
+  async #work(): Promise<void> {
+    this.#isWorking = true;
+    const unreviewed = this.#review.due;
+    const isDone = await this.#list.locked(() => this.#takeSteps(unreviewed)).catch(() => false);
+    // What is not done stays due, and keeps the status from saying "saved".
+    if (!isDone && !this.#context.signal.aborted) await pause(this.#context.environment.clock, retryMs);
+    this.#isWorking = false;
+    this.#context.changed();
+  }
+
+  /** Resolves with false if something is left for later. */
+  async #takeSteps(unreviewed: readonly string[]): Promise<boolean> {
+    if (blockingError(this.#context) !== null) return false;
+    const erased = this.#erased();
+    if (!(await this.#list.take(erased.map(({ id }) => id)))) return false;
+    if (erased.some((row) => kindOf(row) !== 'result')) this.report('erased');
+    await this.#import.run();
+    await this.#review.review(unreviewed);
+    await this.#sender.sendDue();
+    return this.#list.put(this.#list.unwritten);
+  }
+}
