@@ -24,16 +24,17 @@ const product = {
   ...base,
   features: belowFeatures,
   browser: [...belowFeatures, 'features'],
+  sync: [...belowFeatures, 'features', 'browser'],
   node: [...belowFeatures, 'features'],
   server: [...belowFeatures, 'features', 'node'],
   // Of `transport` only the type of an ICE server, and of `machine` the first version of a release.
   vite: ['machine', 'server', 'transport'],
   cli: [...belowFeatures, 'features', 'node', 'server'],
   // Of `browser` only the types of its options.
-  bindings: ['browser', 'group', 'machine'],
-  react: ['bindings', 'group', 'machine'],
-  svelte: ['bindings', 'group', 'machine'],
-  vue: ['bindings', 'group', 'machine'],
+  bindings: ['browser', 'group', 'machine', 'sync'],
+  react: ['bindings', 'group', 'machine', 'sync'],
+  svelte: ['bindings', 'group', 'machine', 'sync'],
+  vue: ['bindings', 'group', 'machine', 'sync'],
 };
 
 /** The tools, in `toolkit`: the layers of the product and the other tools that each may import. */

@@ -119,14 +119,24 @@ export class OptimisticPreview<State> {
     const converted = convertPayload(this.#definition, bytes, version);
     if (!(converted instanceof RaftError)) return { body: bodyAt(converted, 0), version };
     if (written < version || written !== this.#definition.version) return null;
+    return this.#upgradeTo(written) ? { body: bodyAt(bytes, 0), version: written } : null;
+  }
+
+  /** Upgrades the copy to this code's version, unless it has that. Returns false if `migrate` throws. */
+  upgrade(): boolean {
+    const { version } = this.#definition;
+    return this.#initializeVersion(version) >= version || this.#upgradeTo(version);
+  }
+
+  #upgradeTo(version: number): boolean {
     try {
-      this.#instance.upgrade(written);
+      this.#instance.upgrade(version);
     } catch {
-      return null;
+      return false;
     }
-    this.#version = written;
+    this.#version = version;
     this.#isAhead = true;
-    return { body: bodyAt(bytes, 0), version: written };
+    return true;
   }
 
   /**

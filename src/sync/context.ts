@@ -20,6 +20,13 @@ import type {
 export type SomeGroup = Group<unknown, unknown, unknown>;
 export type SomeOptions = SyncOptions<unknown, unknown>;
 
+/** What reading a copy has found. */
+export interface CopyContent {
+  readonly state: unknown;
+  /** Whether its log has lost commands beyond `GroupCopy.commands`. Release 0.8.0 omitted those it could not decode. */
+  readonly hasUnlisted: boolean;
+}
+
 /** What a tracker needs from the host of its group. */
 export interface SyncHost {
   readonly failures: FailureSource;
@@ -30,14 +37,18 @@ export interface SyncHost {
   markTracked(): Promise<void>;
   /** Whether the group's server or signaling is the page's own. */
   isOwnSite(): boolean;
+  /** Whether this tab runs the browser's member. */
+  isPrimary(): boolean;
   mayRecover(): boolean;
   appliedIndex(): number;
   /** The index of the last erasure; 0 if there was none. */
   erasedAt(): number;
   /** Tries a command after the pending ones, without proposing it. `unknown` if the machine has no preview. */
   preview(command: unknown, rules: 'in-force' | 'upgraded'): RaftError | 'applied' | 'unknown';
+  /** Whether a replaced log has yet to be compared with the group, after which `listCopies` may have it. */
+  awaitsComparison(): Promise<boolean>;
   /** Resolves with null unless this code has applied the copy's whole log, and reached the same state as before. */
-  readCopy(id: GroupId): Promise<{ readonly state: unknown } | null>;
+  readCopy(id: GroupId): Promise<CopyContent | null>;
   /** Deletes a copy, if it still exists. */
   forgetCopy(id: GroupId): Promise<void>;
 }
@@ -57,7 +68,7 @@ export interface PageContext {
    */
   action(
     label: string | SyncQuestion,
-    run: (ticked: readonly string[]) => Promise<string | void> | string | void,
+    run: (ticked: readonly string[]) => unknown,
     tone?: NoticeAction['tone'],
   ): NoticeAction;
 }

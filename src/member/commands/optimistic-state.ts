@@ -52,6 +52,11 @@ export class OptimisticState<State> {
     this.#init = init;
   }
 
+  /** See `OptimisticStateInit.author`. */
+  get author(): Author | null | undefined {
+    return this.#init.author?.();
+  }
+
   /**
    * The optimistic state. Returns the same object until it changes.
    * @throws RaftError NOT_SUPPORTED if the machine's state cannot be copied
@@ -98,7 +103,7 @@ export class OptimisticState<State> {
   /** Returns a preview of all of `list`. Applies only the commands that the previous preview lacks, if it is valid. */
   #extended(list: readonly ProposalHandle[], index: Index, term: Term): PreviewedState<State> {
     const { machine, id: proposer } = this.#init;
-    const author = this.#init.author?.();
+    const { author } = this;
     this.#previewed = this.#continued(index, list) ?? { index, preview: machine.preview(), tried: [] };
     const { preview, tried } = this.#previewed;
     for (const proposal of list.slice(tried.length)) {

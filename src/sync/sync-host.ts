@@ -1,0 +1,47 @@
+/** Gives a tracker what the public `Group` lacks, from the host that has opened the group. */
+import type { LocalGroup } from '../host/local-group.ts';
+import { rootOf } from '../host/signing-out.ts';
+import type { SomeGroup, SyncHost } from './context.ts';
+import type { SyncEnvironment } from './environment.ts';
+import { previewCommand } from './preview-command.ts';
+import { awaitsComparison, forgetCopy, readCopy } from './stored-copies.ts';
+
+/** A group's address comes from its invite, so a preview that opens a production link is connected to production. */
+function isOwnSite({ record, options }: LocalGroup, siteHost: string | null): boolean {
+  if (record.signaling === null) return true;
+  if (options.signaling) return rootOf(options.signaling) === rootOf(record.signaling);
+  return siteHost === null || new URL(record.signaling).host === siteHost;
+}
+
+/** Predicts the check of `group.recover`. Only its server can recover a group with accounts. */
+function mayRecover({ group, record, replicas }: LocalGroup): boolean {
+  if (replicas.visible.isReadOnly || record.account !== undefined) return false;
+  return group.me === null || group.me.role === 'owner';
+}
+
+async function markTracked({ platform: { database }, record }: LocalGroup): Promise<void> {
+  if (database.kept === undefined || record.keepsFailures === true) return;
+  await database.updateGroup(record.group, { keepsFailures: true });
+}
+
+export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHost {
+  const local = group.control.owner as LocalGroup;
+  const { replica } = group.control;
+  const { database } = local.platform;
+  return {
+    failures: local.proposals.keeper,
+    table: database.kept,
+    memory: environment.memory.of(database.host, group.id),
+    // After a failed write, the next page's tracker gets the early failures from memory, and writes again.
+    markTracked: () => markTracked(local).catch(() => undefined),
+    isOwnSite: () => isOwnSite(local, environment.siteHost),
+    isPrimary: () => local.replicas.isPrimary(),
+    mayRecover: () => mayRecover(local),
+    appliedIndex: () => replica().member.appliedIndex,
+    erasedAt: () => replica().member.components.machine.erasedAt,
+    preview: (command, rules) => previewCommand(group, command, rules),
+    awaitsComparison: () => awaitsComparison(local),
+    readCopy: (id) => readCopy(local, id),
+    forgetCopy: (id) => forgetCopy(local, id),
+  };
+}
