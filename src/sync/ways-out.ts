@@ -1,0 +1,64 @@
+/** Says what keeps a group from working normally, and which steps this user can take against it. */
+import type { GroupStatus } from '../group/status.ts';
+import type { SomeGroup, SyncContext, Updates } from './context.ts';
+import type { SyncQuestion } from './texts.ts';
+import type { NoticeAction } from './types.ts';
+
+/** Returns the status if it has a problem. A notice explains a `versionProblem`, which must not hide a lesser one. */
+function statusWithProblem(group: SomeGroup): GroupStatus | null {
+  const status = group.status();
+  if (status.problem === undefined) return null;
+  if (status.problem !== status.versionProblem) return status;
+  const { server } = group.control.owner.status();
+  const problem = status.storageProblem ?? status.signalingProblem ?? server?.userProblem ?? server?.problem;
+  return problem ? { ...status, problem } : null;
+}
+
+/** Returns what to ask before a recovery; null if none would help. */
+function recoveryQuestion({ group, texts }: SyncContext): SyncQuestion | null {
+  if (group.serverLoss !== null) return group.serverLoss === 'lost' ? texts.recoverHere : null;
+  const { cause } = group.status();
+  if (cause?.kind === 'no-quorum') {
+    const [first, second] = cause.missing;
+    return texts.recover(first?.name && second === undefined ? first.name : null);
+  }
+  const awaitsSuccessor = cause?.kind === 'electing' && group.control.replica().member.isLeaderHalted;
+  return awaitsSuccessor || cause?.kind === 'stale-data' ? texts.recover(null) : null;
+}
+
+/** Returns the sentences for `SyncTexts.status`. */
+export function problemsOf(context: SyncContext, replayDiffers: boolean): string[] {
+  const { group, host, texts } = context;
+  const status = statusWithProblem(group);
+  const problems: string[] = [];
+  if (group.split !== null) problems.push(texts.split(group.split.isSurvivor));
+  if (replayDiffers) problems.push(texts.replayDiffers);
+  if (status !== null) problems.push(texts.problem(status));
+  if (recoveryQuestion(context) !== null && !host.mayRecover()) problems.push(texts.askOwner);
+  return problems;
+}
+
+export function waysOut(context: SyncContext, updates: Updates): NoticeAction[] {
+  const { group, host, texts } = context;
+  const actions: NoticeAction[] = [];
+  // Yielding and recovering stop the group, which continues when it is opened again.
+  const reopen = (): void => updates.reopen();
+
+  if (group.split?.isSurvivor || group.control.owner.status().splitProblem !== undefined) {
+    actions.push(context.action(texts.dismiss, () => group.dismissSplit()));
+  }
+  if (group.split?.isSurvivor === false) {
+    actions.push(context.action(texts.join, () => group.yieldToSurvivor().then(reopen), 'primary'));
+  }
+  const question = recoveryQuestion(context);
+  if (question !== null && host.mayRecover()) {
+    actions.push(context.action(question, () => group.recover({ acceptDataLoss: true }).then(reopen), 'danger'));
+  }
+  if (group.serverLoss === 'deleted' && context.options.copy) {
+    const copy = async (): Promise<void> => {
+      await context.options.copy?.(context.state());
+    };
+    actions.push(context.action(texts.copy, copy, 'primary'));
+  }
+  return actions;
+}
