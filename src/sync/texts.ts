@@ -183,10 +183,10 @@ function englishTexts(noun: string): SyncTexts {
     erased: `The history of this ${noun} was erased, and with it your earlier unsaved changes.`,
     unstored: 'This browser could not store your unsaved text, so copy it now:',
 
-    lost: `This browser has changes that the shared ${noun} lacks. Those that you leave unticked are deleted.`,
+    lost: `This browser has changes that the shared ${noun} lacks. When you add some, those that are unticked or not listed are deleted.`,
     lostInPart: `This browser has changes that the shared ${noun} lacks. The oldest cannot be listed, and stay stored.`,
-    lostUnreadable: `This browser may have changes that the shared ${noun} lacks. They stay stored until a version of the app can read them.`,
-    lostNothing: `This browser has kept an earlier copy of this ${noun}. None of its changes seems to be missing.`,
+    lostUnreadable: `This browser may have changes that the shared ${noun} lacks. They stay stored, but this page cannot read them: they may need another version of the app.`,
+    lostNothing: `This browser has kept an earlier copy of this ${noun}. This page finds nothing in it to add, but details may differ.`,
     doubtful: 'Somebody else may have added, changed or removed this.',
     nothingTicked: 'Tick the changes that you want to add.',
 

@@ -120,7 +120,8 @@ export interface SyncOptions<State, Command, Result = unknown> extends SyncPageO
   readonly describe?: (command: Command) => string | undefined;
   /**
    * Returns the command that brings a failed change into this state, or null if the state has it, which drops the
-   * change. `command` is undefined if this code cannot read it. It must have no side effects. Default: the same command.
+   * change. `command` is undefined if this code cannot read it. It must have no side effects. A copy is deleted once
+   * this returns null for all of its commands. Default: the same command.
    */
   readonly retry?: (
     change: { readonly command: Command | undefined; readonly text: string },
@@ -130,8 +131,10 @@ export interface SyncOptions<State, Command, Result = unknown> extends SyncPageO
    * Called when a command has been applied, also after a reload. A returned string becomes a notice. After a reload,
    * `predicted` is computed again, and is undefined if the command has settled before that.
    */
+  // oxlint-disable-next-line typescript/no-invalid-void-type -- the callback need not return anything
   readonly onResult?: (result: Result, command: Command, predicted: Result | undefined) => string | void;
   /** Called when an accepted command has failed, also after a reload. Return false to neither show nor keep it. */
+  // oxlint-disable-next-line typescript/no-invalid-void-type -- the callback need not return anything
   readonly onError?: (error: RaftError, command: Command) => boolean | void;
   /** Enables `SyncTracker.draft`. */
   readonly drafts?: {
