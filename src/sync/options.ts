@@ -1,0 +1,68 @@
+/** Validates the options of `trackSync` and `explainFailure`, and merges those of several calls. */
+import { callOptions, flag, text, validateFunction, validator, type Validator, type Validators } from '../arguments.ts';
+import type { SomeOptions } from './context.ts';
+import { textsOf } from './texts.ts';
+import type { SyncPageOptions } from './types.ts';
+
+const isString = (given: unknown): boolean => typeof given === 'string';
+
+/** A replacement must have the shape of the English text. */
+function validatorLike(english: unknown): Validator {
+  if (typeof english === 'function') return validateFunction;
+  if (isString(english)) return validator('a string', isString);
+  if (Array.isArray(english)) {
+    const isQuestion = (given: unknown): boolean => Array.isArray(given) && given.length >= 2 && given.every(isString);
+    return validator('an array of strings: a button, any paragraphs, and a confirmation', isQuestion);
+  }
+  return validator(
+    'an object of strings',
+    (given) => typeof given === 'object' && given !== null && Object.values(given).every(isString),
+  );
+}
+
+const validateTexts: Validator = (given, name) => {
+  const validators = Object.entries(textsOf({})).map(([key, english]) => [key, validatorLike(english)] as const);
+  return callOptions<Record<string, unknown>>(Object.fromEntries(validators))(given, name);
+};
+
+/** A function, so that a bundler drops the validators from a page that tracks nothing. */
+function pageValidators(): Validators<SyncPageOptions> {
+  return {
+    noun: text(100),
+    texts: validateTexts,
+    reopen: validateFunction,
+    checkForUpdate: validator('an address or a function', (given) => isString(given) || typeof given === 'function'),
+    canReload: validateFunction,
+  };
+}
+
+/**
+ * Returns a validated copy. `explainFailure` accepts all of these too, so that one object can serve both calls.
+ * @throws RaftError INVALID_ARGUMENT
+ */
+export function validateSyncOptions(given: SomeOptions): SomeOptions {
+  type DraftOptions = NonNullable<SomeOptions['drafts']>;
+  const validate = callOptions<SomeOptions>({
+    ...pageValidators(),
+    describe: validateFunction,
+    retry: validateFunction,
+    onResult: validateFunction,
+    onError: validateFunction,
+    drafts: callOptions<DraftOptions>({ command: validateFunction, value: validateFunction }, 'command'),
+    lostChanges: validateFunction,
+    copy: validateFunction,
+    upgrade: flag,
+  });
+  return validate(given);
+}
+
+/**
+ * Replaces the options that `given` names; `undefined` restores a default. Returns `earlier` if it names none.
+ * @throws RaftError INVALID_ARGUMENT
+ */
+export function mergeOptions(earlier: SomeOptions, given: SomeOptions): SomeOptions {
+  if (Object.keys(validateObject(given, 'options')).length === 0) return earlier;
+  const validated = validateSyncOptions(given);
+  const others = Object.entries(earlier).filter(([key]) => !(key in given));
+  return { ...Object.fromEntries(others), ...validated };
+}

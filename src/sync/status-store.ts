@@ -1,0 +1,67 @@
+/** The store of a `SyncStatus`. It computes the status on demand, and keeps its identity while its content is equal. */
+import type { Clock } from '../clock.ts';
+import { derivedStore, Observable, type ReadableStore } from '../observable.ts';
+import type { SyncStatus } from './types.ts';
+
+export interface StatusSource {
+  compute(): SyncStatus;
+  /** Takes the steps that are due. Called once after any number of changes, before subscribers are notified. */
+  reconcile(hasSubscriber: boolean): void;
+  /** Returns another value after a change whose event is deferred, so that no reader sees an outdated "saved". */
+  revision?(): unknown;
+}
+
+export class StatusStore implements ReadableStore<SyncStatus> {
+  readonly #source: StatusSource;
+  readonly #clock: Clock;
+  readonly #observable: Observable<SyncStatus>;
+  #last: { readonly status: SyncStatus; readonly content: string; readonly revision: unknown } | null = null;
+  #isStale = false;
+  #isScheduled = false;
+  #subscribers = 0;
+
+  constructor(source: StatusSource, clock: Clock) {
+    this.#source = source;
+    this.#clock = clock;
+    this.#observable = new Observable(this.getSnapshot, clock);
+  }
+
+  readonly getSnapshot = (): SyncStatus => {
+    const last = this.#last;
+    const revision = this.#source.revision?.();
+    if (last !== null && !this.#isStale && last.revision === revision) return last.status;
+    this.#isStale = false;
+    const computed = this.#source.compute();
+    const content = JSON.stringify(computed);
+    const status = last?.content === content ? last.status : computed;
+    this.#last = { status, content, revision };
+    return status;
+  };
+
+  readonly subscribe = (listener: (status: SyncStatus) => void): (() => void) => {
+    const unsubscribe = derivedStore(this.#observable, (status) => status).subscribe(listener);
+    let isSubscribed = true;
+    this.#subscribers++;
+    this.changed();
+    return () => {
+      if (!isSubscribed) return;
+      isSubscribed = false;
+      unsubscribe();
+      this.#subscribers--;
+      this.changed();
+    };
+  };
+
+  /** See `PageContext.changed`. */
+  readonly changed = (): void => {
+    this.#isStale = true;
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#clock.defer(() => {
+      this.#isScheduled = false;
+      this.#source.reconcile(this.#subscribers > 0);
+      this.#isStale = true;
+      this.#observable.changed();
+    });
+  };
+}

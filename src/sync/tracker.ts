@@ -1,0 +1,147 @@
+/** Assembles the parts that protect a user's work in one group, and computes their common status. */
+import { invalid, validator } from '../arguments.ts';
+import type { RaftError } from '../errors.ts';
+import { createChanges } from './changes.ts';
+import type { Changes, Drafts, SomeGroup, SomeOptions, SyncContext, Updates } from './context.ts';
+import { createContext } from './create-context.ts';
+import { createDrafts } from './drafts.ts';
+import type { SyncEnvironment } from './environment.ts';
+import { LostWork } from './lost-work.ts';
+import { mergeOptions, validateSyncOptions } from './options.ts';
+import { ReplayWatch } from './replay-watch.ts';
+import { SizeWatch } from './size-watch.ts';
+import { type StatusSource, StatusStore } from './status-store.ts';
+import type { UnsavedCounts } from './texts.ts';
+import type { Draft, SubmitOptions, Submitted, SyncStatus, SyncTracker } from './types.ts';
+import { createUpdates } from './updates.ts';
+import { Upgrading } from './upgrading.ts';
+import { problemsOf, waysOut } from './ways-out.ts';
+
+const trackers = /* @__PURE__ */ new WeakMap<SomeGroup, Tracker>();
+
+/**
+ * Returns the one tracker of a group, with `options` merged into its earlier ones.
+ * @throws RaftError INVALID_ARGUMENT
+ */
+export function trackerOf(group: SomeGroup, options: SomeOptions, environment: SyncEnvironment): SyncTracker<unknown> {
+  const known = trackers.get(group);
+  known?.configure(options);
+  const tracker = known ?? new Tracker(group, validateSyncOptions(options), environment);
+  trackers.set(group, tracker);
+  return tracker.api;
+}
+
+class Tracker implements StatusSource {
+  readonly api: SyncTracker<unknown>;
+  readonly #context: SyncContext;
+  readonly #changes: Changes;
+  readonly #drafts: Drafts;
+  readonly #updates: Updates;
+  readonly #upgrading: Upgrading;
+  readonly #lost: LostWork;
+  readonly #size: SizeWatch;
+  readonly #replay: ReplayWatch;
+  #options: SomeOptions;
+
+  constructor(group: SomeGroup, options: SomeOptions, environment: SyncEnvironment) {
+    this.#options = options;
+    const { getSnapshot, subscribe, changed } = new StatusStore(this, environment.clock);
+    const context = createContext(group, () => this.#options, environment, changed);
+    this.#context = context;
+    this.#changes = createChanges(context);
+    this.#drafts = createDrafts(context, this.#changes);
+    this.#updates = createUpdates(context, group);
+    this.#upgrading = new Upgrading(context);
+    this.#lost = new LostWork(context, this.#changes);
+    this.#size = new SizeWatch(context);
+    this.#replay = new ReplayWatch(context);
+    this.api = {
+      getSnapshot,
+      subscribe,
+      submit: (command, given) => this.#submit(command, given),
+      draft: (field) => this.#draft(field),
+      onPropose: this.#changes.onPropose,
+    };
+
+    // Every change of the state or of the pending commands, a halt and a stop also cause this event.
+    group.on('status', changed);
+    context.signal.addEventListener('abort', group.pendingInOtherTabs.subscribe(changed));
+    environment.listen(({ kind }) => {
+      if (kind === 'fields') changed();
+    }, context.signal);
+    if (group.status().stopped === null) void context.host.markTracked();
+    changed();
+  }
+
+  configure(given: SomeOptions): void {
+    const earlier = this.#options;
+    this.#options = mergeOptions(earlier, given);
+    if (this.#options !== earlier) this.#context.changed();
+  }
+
+  revision(): unknown {
+    return this.#context.group.status();
+  }
+
+  reconcile(hasSubscriber: boolean): void {
+    const error = this.#blockingError;
+    if (error === null) {
+      const parts = [this.#changes, this.#drafts, this.#upgrading, this.#lost, this.#size, this.#replay];
+      for (const part of parts) part.reconcile();
+    }
+    this.#updates.watch(hasSubscriber, error && { error });
+  }
+
+  compute(): SyncStatus {
+    const error = this.#blockingError;
+    if (error !== null) return this.#updates.blockedBy(error);
+    const { state, text } = this.#summary();
+    const line = { id: 'status', kind: 'status', text, actions: waysOut(this.#context, this.#updates) };
+    const parts = [this.#upgrading, this.#updates, this.#size, this.#lost, this.#changes];
+    return { state, notices: [line, ...parts.flatMap((part) => part.notices())], labels: this.#context.texts.labels };
+  }
+
+  get #blockingError(): RaftError | null {
+    const { stopped, member } = this.#context.group.status();
+    return stopped ?? member.halted ?? null;
+  }
+
+  #summary(): { readonly state: SyncStatus['state']; readonly text: string } {
+    const { texts } = this.#context;
+    const problems = problemsOf(this.#context, this.#replay.differs);
+    const unsaved = this.#unsaved();
+    const text = texts.status(problems, unsaved);
+    if (problems.length > 0) return { state: 'problem', text };
+    if (Object.values(unsaved).some((count) => count > 0)) return { state: 'unsaved', text };
+    // What has not been read yet may be a refused or lost change.
+    const isLoaded = this.#changes.isLoaded && this.#lost.isLoaded && this.#replay.isLoaded;
+    return isLoaded ? { state: 'saved', text } : { state: 'unsaved', text: texts.opening(null) };
+  }
+
+  #unsaved(): UnsavedCounts {
+    const { group, environment } = this.#context;
+    const { settling, waiting, refused } = this.#changes.counts();
+    const { strandedCommands } = group.versions;
+    return {
+      pending: group.pending.length + settling,
+      elsewhere: Math.max(0, group.pendingInOtherTabs.getSnapshot() - strandedCommands),
+      waiting: waiting + strandedCommands,
+      refused,
+      lost: this.#lost.count(),
+      fields: this.#drafts.count() + environment.fields.count(),
+    };
+  }
+
+  #submit(command: unknown, options: SubmitOptions | undefined): Submitted<unknown> {
+    const { stored: _internal, ...submitted } = this.#changes.send(command, options);
+    this.#context.environment.fields.submitted(submitted.error === undefined, command);
+    this.#context.changed();
+    return submitted;
+  }
+
+  #draft(field: string): Draft {
+    validator('a string', (given) => typeof given === 'string')(field, 'field');
+    if (this.#options.drafts === undefined) throw invalid('pass the option `drafts` before you call `draft`');
+    return this.#drafts.of(field);
+  }
+}
