@@ -295,7 +295,8 @@ test('every browser entry has an alias for Parcel, and loads in Jest with jsdom 
 
   const project = install('jest', 'flotilla', 'react', 'svelte', 'vue');
   run(project, 'npm', 'install', ...quickly, 'jest@30', 'jest-environment-jsdom@30');
-  const imports = Object.keys(alias).map((path) => `import 'flotilla${path.slice(1)}';`);
+  const scripts = Object.keys(alias).filter((path) => !path.endsWith('.css'));
+  const imports = scripts.map((path) => `import 'flotilla${path.slice(1)}';`);
   const source = `${imports.join('')} import { defineMachine } from 'flotilla';
     const machine = defineMachine({ name: 'n', initial: 7, apply: (state) => ({ state, result: null }) });
     test('defines a machine', () => expect(machine.initial).toBe(7));`;

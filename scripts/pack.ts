@@ -7,7 +7,7 @@
  * private, so its users need the tarball either way.
  */
 import { execFile } from 'node:child_process';
-import { chmodSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, copyFileSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { version } from '../signaling-server/version.ts';
@@ -34,6 +34,13 @@ async function bundlePageFile(): Promise<void> {
   writeFileSync(pageFile, `${code}/*!\n${ours}\n\n${licences}\n*/\n${map}`);
 }
 
+/** Copies the stylesheet, which no module imports. */
+function copyStylesheet(): void {
+  copyFileSync('src/sync/sync-status.css', 'dist/sync-status.css');
+  // Since version 6, TypeScript refuses an import for side effects that has no declaration.
+  writeFileSync(`${libraryFolder}/sync-status-css.d.ts`, 'export {};\n');
+}
+
 /** In a clone, npx links the commands and sets their mode only once, so a rebuild has to set it again. */
 function makeCommandsExecutable(): void {
   const { bin } = JSON.parse(readFileSync('package.json', 'utf8')) as { readonly bin: Record<string, string> };
@@ -57,6 +64,7 @@ if (!isDone()) {
   rmSync(libraryFolder, { recursive: true, force: true });
   rmSync(pageFile, { force: true });
   await Promise.all([writeDeclarations(), bundleLibrary(), bundleKitPages(`${libraryFolder}/dist/playwright`)]);
+  copyStylesheet();
   makeCommandsExecutable();
   await bundlePageFile();
 }

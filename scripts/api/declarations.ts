@@ -98,10 +98,8 @@ function entriesOf(manifest: string, outDir: string, folder: string): [string, s
     readonly name: string;
     readonly exports: Readonly<Record<string, { readonly types: string }>>;
   };
-  return Object.entries(exports).map(([entry, { types }]) => [
-    posix.join(name, entry),
-    join(folder, types.replace(outDir, '')),
-  ]);
+  const modules = Object.entries(exports).filter(([entry]) => !entry.endsWith('.css'));
+  return modules.map(([entry, { types }]) => [posix.join(name, entry), join(folder, types.replace(outDir, ''))]);
 }
 
 const run = promisify(execFile);

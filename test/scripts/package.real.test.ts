@@ -63,7 +63,7 @@ test('all entries load in Node, and those that export RaftError export the same 
   const script = `
     const { exports } = JSON.parse(fs.readFileSync('node_modules/flotilla/package.json'));
     // The single file is a copy for pages that load nothing else.
-    const entries = Object.keys(exports).filter((entry) => entry !== './browser');
+    const entries = Object.keys(exports).filter((entry) => entry !== './browser' && !entry.endsWith('.css'));
     const loaded = await Promise.all(entries.map((entry) => import('flotilla' + entry.slice(1))));
     const classes = loaded.flatMap(({ RaftError }) => RaftError ?? []);
     console.log(classes.length > 1, [...new Set(classes)].map(({ name }) => name).join());`;
