@@ -16,6 +16,7 @@ import { IndexedDbDatabase } from '../storage/indexeddb/indexeddb.ts';
 import { mayStore } from '../storage/indexeddb/indexeddb-connection.ts';
 import { systemClock } from '../system-clock.ts';
 import { requestCommitIndexes } from './commit-requests.ts';
+import { eraseKeptText } from './kept-text.ts';
 import { reportDelays } from './report-delays.ts';
 import { findMissingFeature, usableLocks } from './required-features.ts';
 import { customDatabaseLock, sharedDatabase, tabDatabaseLock } from './database-names.ts';
@@ -204,6 +205,8 @@ class SignOut {
   async stopAndDelete(): Promise<void> {
     const request = this.#request('stop');
     recordForCachedPages(request);
+    // The tabs delete the groups of a custom database themselves, so list those first. A failure recurs below.
+    const listed = await copiesIn(this.#places, this.#target).catch(() => []);
     const answers = await askTabs(this.#locks, request);
     const stillOpen = new Set<GroupId>();
     const losses = [...answers.losses];
@@ -222,6 +225,10 @@ class SignOut {
       }
     };
     await Promise.all((await copiesIn(this.#places, this.#target)).map(remove));
+    const remaining = [...stillOpen, ...losses.map(({ group }) => group)];
+    for (const group of [this.#target.group, ...listed.map(({ copy }) => copy.group)]) {
+      if (group !== null && !remaining.includes(group)) eraseKeptText(group);
+    }
     if (stillOpen.size > 0) throw inUse([...stillOpen]);
     throwIfFailed(answers, 'unknown');
     refuseIfAny(losses, 'unknown');
