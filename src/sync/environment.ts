@@ -27,7 +27,7 @@ export interface EditedFields {
   /** Also true for a field that may have been edited before the page was watched. */
   mayHaveInput(): boolean;
   /** Reports the outcome of `submit`. If it has accepted the command, the form or field that caused it is done. */
-  submitted(isAccepted: boolean): void;
+  submitted(isAccepted: boolean, command: unknown): void;
 }
 
 /** What a page has of a group that is not on disk. It outlasts the `Group`, so that reopening loses nothing. */
