@@ -18,6 +18,7 @@ import {
 } from './arguments.ts';
 import { openAppGroup } from './browser/app-group.ts';
 import { type BrowserHostOptions, type HostOptions, openBrowserHost } from './browser/browser-host.ts';
+import { eraseKeptText } from './browser/kept-text.ts';
 import { discardInvitesOf } from './browser/pending-invites.ts';
 import { preload } from './browser/preload.ts';
 import { reportDelays } from './browser/report-delays.ts';
@@ -156,6 +157,24 @@ export {
 export type { SnapshotReport, StoreReport } from './storage/inspection.ts';
 export type { Persistence, StorageUse } from './storage/browser-quota.ts';
 export type { Durability } from './storage/storage.ts';
+export { showSyncStatus } from './sync/show-sync-status.ts';
+export type { SyncLabels, SyncQuestion, SyncTexts, UnsavedCounts } from './sync/texts.ts';
+export { explainFailure, trackSync } from './sync/track-sync.ts';
+export type {
+  Draft,
+  DraftText,
+  LostChange,
+  NoticeAction,
+  NoticeChoice,
+  SubmitOptions,
+  Submitted,
+  SyncNotice,
+  SyncOptions,
+  SyncPageOptions,
+  SyncStatus,
+  SyncStatusResult,
+  SyncTracker,
+} from './sync/types.ts';
 export type { MemberReport } from './transport/messages.ts';
 export type { GroupDiagnosis, PeerDiagnosis, RefusalNotice, SignalingState, TurnError } from './transport/transport.ts';
 
@@ -581,6 +600,7 @@ export async function forgetUnusedGroups(options: ForgetUnusedOptions): Promise<
   return changeStores(read, async (host) => {
     const dayMs = 24 * 60 * 60 * 1000;
     const records = await forgetUnused(host, Date.now() - read.days * dayMs);
+    for (const { group } of records) eraseKeptText(group);
     return records.map((record) => describe(record, 0));
   });
 }
@@ -593,7 +613,10 @@ export async function forgetUnusedGroups(options: ForgetUnusedOptions): Promise<
  */
 export async function forgetGroup(id: GroupId, options: TabCallOptions = {}): Promise<void> {
   validateGroupId(id, 'id');
-  await changeStores(validateTabCallOptions(options), (host) => host.forget(id));
+  await changeStores(validateTabCallOptions(options), async (host) => {
+    await host.forget(id);
+    eraseKeptText(id);
+  });
   discardInvitesOf({ group: id, serverKey: null });
 }
 

@@ -1,5 +1,14 @@
 /** Validates the options of `trackSync` and `explainFailure`, and merges those of several calls. */
-import { callOptions, flag, text, validateFunction, validator, type Validator, type Validators } from '../arguments.ts';
+import {
+  callOptions,
+  flag,
+  text,
+  validateFunction,
+  validateObject,
+  validator,
+  type Validator,
+  type Validators,
+} from '../arguments.ts';
 import type { SomeOptions } from './context.ts';
 import { textsOf } from './texts.ts';
 import type { SyncPageOptions } from './types.ts';
