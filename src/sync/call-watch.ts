@@ -2,7 +2,7 @@
  * Follows each pending command of a tab, whoever has proposed it, until the outbox has it or it ends. It passes on the
  * failures that `FailureSource` does not report, and whose commands would otherwise be lost.
  */
-import type { RaftError } from '../errors.ts';
+import { RaftError } from '../errors.ts';
 import type { Proposed } from '../group/proposing.ts';
 import type { ProposalHandle } from '../member/commands/proposal.ts';
 import type { SyncContext } from './context.ts';
@@ -66,7 +66,7 @@ export class CallWatch {
     this.#calls.set(settled, call);
     settled.then(
       () => end(true),
-      (error: RaftError) => end(this.#failed(call, error)),
+      (error: unknown) => end(error instanceof RaftError && this.#failed(call, error)),
     );
     return call;
   }

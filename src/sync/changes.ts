@@ -83,7 +83,7 @@ class TrackedChanges implements Changes {
 
   keep(id: string, command: unknown, text: string, error: RaftError): Promise<boolean> {
     const list = this.#list;
-    const payload = payloadOf(this.#context, command);
+    const payload = command === undefined ? undefined : payloadOf(this.#context, command);
     const row = { ...newRow(this.#context, id, { fate: 'failed', text }), payload, error: storedError(error) };
     return list.locked(async () => list.isTaken(id) || list.isOnDisk(id) || list.put([row])).catch(() => false);
   }

@@ -102,7 +102,7 @@ export class FailureReview {
   }
 
   #failedRow(id: string, { wallTime, payload }: ProposalHandle, error: RaftError): KeptRow | null {
-    return asFailed(this.#context, { id, time: Math.floor(wallTime), payload: payload.slice() }, error);
+    return asFailed(this.#context, { id, time: wallTime, payload: payload.slice() }, error);
   }
 
   #put(row: KeptRow | null): Promise<boolean> {
@@ -139,7 +139,7 @@ export class FailureReview {
       const row = this.#list.get(id);
       const own = this.#own.get(id);
       this.#own.delete(id);
-      if (row === undefined || row.review) continue;
+      if (row === undefined || row.review !== undefined) continue;
       const judged = this.#judge(row, own);
       if (judged === null) dropped.push(id);
       else listed.push(judged);

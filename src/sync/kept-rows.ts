@@ -73,7 +73,7 @@ export function describeRow(context: SyncContext, row: KeptRow): string | undefi
 
 /** Returns a row without a command, dated now. */
 export function newRow({ environment, host }: SyncContext, id: string, review: KeptReview): KeptRow {
-  return { id, time: Math.floor(environment.clock.wallTime()), index: host.appliedIndex(), review };
+  return { id, time: environment.clock.wallTime(), index: host.appliedIndex(), review };
 }
 
 function ownRules({ group }: SyncContext): string | number {
