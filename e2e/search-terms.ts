@@ -93,6 +93,7 @@ export const searchTerms: Readonly<Record<string, readonly string[]>> = {
   ],
   'guides/moving': ['move boards to a server', 'go back to signaling'],
   'guides/presence': ['presence', 'cursors', 'typing indicator', 'player disconnected'],
+  'guides/sync-status': ['sync status', 'unsaved changes', 'drafts', 'submit a form', 'onMutationError'],
   'guides/offline': ['offline', 'reconnect', 'retry', 'optimistic updates', 'timeout', 'will my command be refused'],
   'guides/persistence': ['persistence', 'backup', 'IndexedDB', 'quota', 'data loss', 'refresh page', 'reload'],
   'guides/tuning': ['one round trip'],

@@ -31,6 +31,9 @@ declare global {
   const openFromUrl: typeof flotilla.openFromUrl;
   const openGroup: typeof flotilla.openGroup;
   const openRoom: typeof flotilla.openRoom;
+  const trackSync: typeof flotilla.trackSync;
+  const showSyncStatus: typeof flotilla.showSyncStatus;
+  const explainFailure: typeof flotilla.explainFailure;
   type Lesson = LabLesson;
 
   const machine: flotilla.MachineDefinition<number, Command, unknown>;
@@ -51,6 +54,31 @@ declare global {
   function pause(milliseconds: number, options: { readonly signal: AbortSignal }): Promise<void>;
 }
 `;
+
+/** What the blocks of the guide to the sync status may use, unless they declare it. They share a list of guests. */
+const guestList = {
+  machine: "import('flotilla').MachineDefinition<readonly Guest[], Guest, string>",
+  group: "import('flotilla').Group<readonly Guest[], Guest, string>",
+  sync: "import('flotilla').SyncTracker<Guest, string>",
+  options: '{ machine: typeof machine }',
+  form: 'HTMLFormElement',
+  input: 'HTMLInputElement',
+  list: 'HTMLElement',
+  button: 'HTMLElement',
+  element: 'HTMLElement',
+  ownVersion: 'string',
+  showBeside: '(field: string, message: string) => void',
+  showBelowForm: '(message: string) => void',
+  GuestList: '(props: { group: unknown }) => null',
+  GuestForm: '(props: { submit: (guest: Guest) => unknown }) => null',
+};
+
+function placeholdersOf({ name, code }: Block): string {
+  if (!name.includes('sync-status.md')) return '';
+  const missing = Object.entries(guestList).filter(([constant]) => !code.includes(`const ${constant} `));
+  const declarations = missing.map(([constant, type]) => `declare const ${constant}: ${type};`);
+  return `interface Guest { id: string; name: string } ${declarations.join(' ')}`;
+}
 
 /** The output directory. It is inside the repository, so that the compiler resolves its packages. */
 const folder = 'dist/documentation';
@@ -118,7 +146,7 @@ for (const [name, text] of Object.entries(files)) writeFileSync(`${folder}/${nam
 for (const block of blocks.filter(({ language }) => /^tsx?$/.test(language))) {
   // `export` is stripped, because exported declarations would need explicit type annotations.
   const plain = block.code.replaceAll(/^export (?!default)/gm, '').replace(/^export default {/m, 'void {');
-  writeFileSync(fileOf(block), `${plain}\nexport {};\n`);
+  writeFileSync(fileOf(block), `${placeholdersOf(block)}${plain}\nexport {};\n`);
   writeFileSync(runnableOf(block), block.code);
 }
 

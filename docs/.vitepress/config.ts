@@ -45,6 +45,7 @@ const sidebar = [
       'meetings',
       'access-control',
       'presence',
+      'sync-status',
       'offline',
       'connection-status',
       'persistence',
