@@ -2,24 +2,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Page } from 'playwright/test';
 import type { Plugin } from 'vite';
 import { at, type Site } from '../scripts/shared/pages.ts';
-import { decompress, extract } from '../test/released/archives.ts';
-import { type RecordedDatabase, restoreDatabases } from '../test/released/recorded-databases.ts';
+import { extract } from '../test/released/archives.ts';
 import { expect, test } from './fixtures.ts';
+import { resume } from './recorded-starter.ts';
 import { button, cards, region, serveStarter, status } from './starter.ts';
-
-interface RecordedBrowser {
-  readonly databases: readonly RecordedDatabase[];
-  readonly localStorage: Readonly<Record<string, string>>;
-}
-
-const recorded = JSON.parse(new TextDecoder().decode(decompress('f9bebdbc', 'starter.br'))) as {
-  readonly path: string;
-  readonly ann: RecordedBrowser;
-  readonly ben: RecordedBrowser;
-};
 
 /** Replaces the starter's rules with those of a project, as if its owner had copied today's other files. */
 function rulesOf(project: string): Plugin {
@@ -41,18 +29,8 @@ test.beforeAll(async () => {
 });
 test.afterAll(() => site.close());
 
-async function resume(page: Page, stored: RecordedBrowser): Promise<void> {
-  // This file has the site's origin, and runs no script.
-  await page.goto(`${site.url}build-manifest.json`);
-  // The stored signaling address has the port of the recorded site.
-  const databases = JSON.stringify(stored.databases).replaceAll(/127\.0\.0\.1:\d+/g, new URL(site.url).host);
-  await page.evaluate(restoreDatabases, databases);
-  await page.evaluate((items) => void Object.assign(localStorage, items), stored.localStorage);
-  await page.goto(new URL(recorded.path, site.url).href);
-}
-
 test('every kind of unsaved work of f9bebdbc is shown, and reaches the board @long', async ({ browser, page: ben }) => {
-  await resume(ben, recorded.ben);
+  await resume(ben, 'ben', site.url);
   await expect(ben.getByLabel('Your name')).toHaveValue('Ben');
   await expect(cards(ben, 'To do')).toHaveText(['Pack', 'Queued']);
   await expect(ben.getByLabel('New card in Done')).toHaveValue('Draft');
@@ -60,7 +38,7 @@ test('every kind of unsaved work of f9bebdbc is shown, and reaches the board @lo
   await expect(region(ben, 'Waiting changes').getByText('Waiting', { exact: true })).toBeVisible();
 
   await using ann = await browser.newPage();
-  await resume(ann, recorded.ann);
+  await resume(ann, 'ann', site.url);
   await expect(cards(ann, 'Review')).toHaveText(['Waiting']);
   await ben.getByLabel('New card in Done').press('Enter');
   await button(ben, 'Add as a new card').click();

@@ -19,9 +19,17 @@ const projects: Readonly<Record<string, string>> = {
   'docs/upgrading.md': 'examples/board',
 };
 
-/** The files that a page tells its reader to create. */
+/** The files that a page tells its reader to create, or to change in a project of an earlier release. */
 const readersFiles: Readonly<Record<string, readonly string[]>> = {
   'docs/guides/migrations.md': ['deployment.config.ts', 'deployment/board.spec.ts'],
+  'docs/upgrading.md': [
+    'preload-lazy-chunks.ts',
+    'src/offline.ts',
+    'refused-cards.tsx',
+    'waiting-changes.tsx',
+    'use-changes.ts',
+  ],
+  'CHANGELOG.md': ['src/lost-work.tsx'],
 };
 
 const listed = (folder: string): string[] =>
