@@ -1,4 +1,4 @@
-/** React's `useSyncExternalStore`, with a clear error in React 17 and earlier, which lack it. */
+/** The hooks that connect React to a store, with a clear error in React 17 and earlier, which lack them. */
 import * as react from 'react';
 import { RaftError } from '../errors.ts';
 
@@ -9,3 +9,6 @@ function refuse(): never {
 
 export const useSyncExternalStore: typeof react.useSyncExternalStore =
   (react as Partial<typeof react>).useSyncExternalStore ?? refuse;
+
+export const useInsertionEffect: typeof react.useInsertionEffect =
+  (react as Partial<typeof react>).useInsertionEffect ?? refuse;

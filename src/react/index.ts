@@ -41,16 +41,19 @@ import {
   stillOpening,
 } from '../bindings/open-attempt.ts';
 import { type PredictedCommand, predictionStore } from '../bindings/prediction-store.ts';
+import type { MaybeGroup } from '../bindings/reactive-hooks.ts';
 import { hasSameContent } from '../bindings/same-content.ts';
+import { SyncControls, SyncStores } from '../bindings/sync-status.ts';
 import type { Group } from '../group/group.ts';
 import type { Presence, PresenceDefinition, PresenceSnapshot } from '../group/presence.ts';
 import type { PendingCommand } from '../group/proposing.ts';
 import type { GroupStatus } from '../group/status.ts';
 import type { Versions } from '../group/versions.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
-import { useSyncExternalStore } from './external-store.ts';
+import type { SyncOptions, SyncStatusResult } from '../sync/types.ts';
+import { useInsertionEffect, useSyncExternalStore } from './external-store.ts';
 
-export type { OpenGroup, OpenGroupResult, OpeningProgress, PredictedCommand, UsersView };
+export type { MaybeGroup, OpenGroup, OpenGroupResult, OpeningProgress, PredictedCommand, UsersView };
 
 const GroupContext = createContext<AnyGroup | null>(null);
 
@@ -416,6 +419,35 @@ export function useOpenGroup<State, Command, Result, Value>(
     };
   }, [key]);
   return known?.key === key ? (known.outcome as OpenGroupResult<State, Command, Result, Value>) : stillOpening;
+}
+
+/**
+ * Tracks a group with `trackSync`, and returns its status with `submit` and `show`. Re-renders when the status changes.
+ * Render the default view with `<div ref={show} />`.
+ * @param source a group, or the result of `useOpenGroup`, with which the status also says why the group has not opened,
+ * and offers to reopen a stopped one. Null while there is none. Default: the group of the nearest `GroupProvider`.
+ * @param options they do not need to be memoized
+ * @throws RaftError INVALID_ARGUMENT, also if there is neither an argument nor a provider
+ */
+export function useSyncStatus<State = unknown, Command = unknown, Result = unknown, Value = unknown>(
+  source?: MaybeGroup<State, Command, Result, Value>,
+  options?: NoInfer<SyncOptions<State, Command, Result>>,
+): SyncStatusResult<Command, Result>;
+export function useSyncStatus(...given: [source?: unknown, options?: object]): SyncStatusResult<unknown> {
+  const provided = useContext(GroupContext);
+  if (given.length === 0 && provided === null) throw invalid('no <GroupProvider> found: add one, or pass a group');
+  const [source = provided, options] = given;
+  const [stores] = useState(() => new SyncStores());
+  const store = stores.of(source, options);
+  const status = useSyncExternalStore(store.subscribe, store.getSnapshot, store.getSnapshot);
+  // `submit` must not follow a render that React discards, but must be current in the effects of children.
+  const committed = useRef(store);
+  useInsertionEffect(() => {
+    committed.current = store;
+  }, [store]);
+  const [controls] = useState(() => new SyncControls(() => committed.current));
+  useEffect(() => controls.update(), [controls, status]);
+  return useMemo(() => controls.resultOf(status), [controls, status]);
 }
 
 /** @deprecated Renamed to `UsersView`. */

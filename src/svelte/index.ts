@@ -21,12 +21,14 @@ import {
   type Selector,
   type StateOptions,
 } from '../bindings/reactive-hooks.ts';
+import { reactiveSyncStatus } from '../bindings/sync-status.ts';
 import type { Group } from '../group/group.ts';
 import type { PresenceDefinition, PresenceSnapshot } from '../group/presence.ts';
 import type { PendingCommand } from '../group/proposing.ts';
 import type { GroupStatus } from '../group/status.ts';
 import type { Versions } from '../group/versions.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
+import type { SyncOptions, SyncStatusResult } from '../sync/types.ts';
 import { ReactiveValue, reactivity } from './reactivity.ts';
 
 export type {
@@ -183,6 +185,19 @@ export function useVersions<State, Command, Result, Value>(
   source: GroupSource<State, Command, Result, Value>,
 ): Current<Versions> {
   return new ReactiveValue(reactivity.memo(hooks.follow(source, versionsStore, sameVersions)));
+}
+
+/**
+ * Tracks the group with `trackSync`, and returns its status with `submit` and `show`. Given the result of
+ * `useOpenGroup`, it also says why the group has not opened, and offers to reopen a stopped one.
+ * Render the default view with `<div use:sync.current.show></div>`.
+ * @throws RaftError INVALID_ARGUMENT
+ */
+export function useSyncStatus<State, Command, Result, Value>(
+  source: GroupSource<State, Command, Result, Value>,
+  options?: NoInfer<SyncOptions<State, Command, Result>>,
+): Current<SyncStatusResult<Command, Result>> {
+  return new ReactiveValue(reactiveSyncStatus(reactivity, source, options) as () => SyncStatusResult<Command, Result>);
 }
 
 /** Returns the commands whose outcome is not yet known, in proposal order. */
