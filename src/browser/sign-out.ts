@@ -13,6 +13,7 @@ import { serverKeyOf } from '../identity/invite.ts';
 import type { GroupId } from '../ids.ts';
 import type { Database } from '../storage/database.ts';
 import { IndexedDbDatabase } from '../storage/indexeddb/indexeddb.ts';
+import { hasKeptChanges } from '../storage/kept-table-of.ts';
 import { mayStore } from '../storage/indexeddb/indexeddb-connection.ts';
 import { systemClock } from '../system-clock.ts';
 import { requestCommitIndexes } from './commit-requests.ts';
@@ -100,7 +101,7 @@ async function copiesIn(places: readonly Place[], target: SignOutTarget): Promis
 }
 
 async function storedLosses(copies: readonly PlacedCopy[]): Promise<Loss[]> {
-  const losses = await Promise.all(copies.map(({ copy }) => copy.loss()));
+  const losses = await Promise.all(copies.map(({ copy }) => copy.loss(hasKeptChanges)));
   return losses.filter((loss) => loss !== null);
 }
 
@@ -217,7 +218,7 @@ class SignOut {
         return;
       }
       try {
-        const loss = await placed.copy.delete(this.#discard);
+        const loss = await placed.copy.delete(this.#discard, hasKeptChanges);
         if (loss === null) unloadTimes.delete(placed.copy.group);
         else losses.push(loss);
       } finally {

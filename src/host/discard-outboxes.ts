@@ -2,23 +2,18 @@
  * Deletes the commands that a removed user has left on this host, so that a readmission does not send them (P30, P44).
  */
 import { type GroupRecord, storeOf } from '../storage/database.ts';
-import { listedRows } from '../storage/kept-table.ts';
 import { loadFrom, type Storage } from '../storage/storage.ts';
 import type { Platform } from './platform.ts';
 import { takeOutbox } from './tab-outbox.ts';
 
 /**
- * Empties the outboxes of a group that is not open on this host, and takes its kept rows. The log stays, because a
+ * Empties the outboxes of a group that is not open on this host, and deletes its kept rows. The log stays, because a
  * recovery may need it.
  * @returns false if another tab still holds an outbox with commands
  * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT
  */
 export async function discardOutboxes({ database, shared }: Platform, record: GroupRecord): Promise<boolean> {
-  if (database.kept) {
-    const { group } = record;
-    // One at a time, because another tab may take one of them first.
-    for (const { id } of await listedRows(database.kept, group)) await database.kept.write([{ group, take: id }]);
-  }
+  await database.removeKept?.(record.group);
   if (shared === undefined) {
     await database.flush?.(storeOf(record));
     const storage = database.storage(storeOf(record));

@@ -1,7 +1,9 @@
-/** How `trackSync` learns of failed commands, and puts them back. `FailureKeeper` implements it for one open group. */
+/** How `trackSync` learns of failed commands, and puts them back. */
 import type { RaftError } from '../errors.ts';
 import type { ProposalHandle } from '../member/commands/proposal.ts';
 import type { KeptRow } from '../storage/kept-table.ts';
+import type { FailedCommand } from './failure-keeper.ts';
+import type { FeatureContext } from './feature-context.ts';
 
 /** A command that no outbox will send again once `removed` has resolved. */
 export interface Failure {
@@ -31,4 +33,43 @@ export interface FailureSource {
   taking<Value>(id: string, propose: () => Value): Value;
   /** The number of kept changes that are only in memory. The tracker sets it, and a sign-out reads it. */
   unstored: number;
+}
+
+/** Not part of `FailureKeeper`, so that bundlers omit it from pages without a tracker. */
+export function failureSourceOf({ proposals, platform, record }: FeatureContext): FailureSource {
+  const { keeper } = proposals;
+  return {
+    track(listener) {
+      keeper.keepsFailures = true;
+      keeper.listener = (failed) => listener(asFailure(failed));
+      for (const failed of keeper.earlier.splice(0)) keeper.listener(failed);
+    },
+    get canTake() {
+      const hasOutbox = proposals.outboxNumber !== null || proposals.memberOutbox !== null;
+      return platform.database.kept !== undefined && proposals.keepsNew && hasOutbox;
+    },
+    taking(id, propose) {
+      keeper.take = { group: record.group, take: id };
+      try {
+        return propose();
+      } finally {
+        keeper.take = undefined;
+      }
+    },
+    get unstored() {
+      return keeper.unstored;
+    },
+    set unstored(count) {
+      keeper.unstored = count;
+    },
+  };
+}
+
+function asFailure(failed: FailedCommand): Failure {
+  const { proposal, error, row, isStored } = failed;
+  const removed = new Promise<boolean>((resolve) => {
+    if (isStored === undefined) failed.done = resolve;
+    else resolve(isStored);
+  });
+  return { proposal, error, row, removed };
 }

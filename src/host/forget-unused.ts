@@ -2,7 +2,7 @@
 import { integerInRange } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
 import type { GroupRecord } from '../storage/database.ts';
-import { hasKeptChanges } from '../storage/kept-table.ts';
+import { hasKeptChanges } from '../storage/kept-table-of.ts';
 import type { Host } from './host.ts';
 
 /**
@@ -19,7 +19,7 @@ export async function forgetUnused(host: Host, before: number): Promise<readonly
     const { group, usedAt = Infinity, seen = {} } = record;
     const isElsewhere = Object.values(seen).some(({ isSameBrowser }) => !isSameBrowser);
     if (usedAt >= before || !isElsewhere || (await host.waiting(record)) > 0) continue;
-    if (await hasKeptChanges(host.internals().groups.platform.database.kept, group)) continue;
+    if (await hasKeptChanges(host.internals().groups.platform.database, group)) continue;
     try {
       await host.forget(group);
       forgotten.push(record);

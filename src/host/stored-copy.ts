@@ -11,6 +11,9 @@ import { deleteMember } from './stored-member.ts';
 
 type AnyDatabase = Database & Partial<Pick<RecordDatabase, 'listed'>> & Partial<SharedDatabase>;
 
+/** Looks for unsaved changes outside the outboxes. */
+type KeptCheck = (database: Database, group: GroupId) => Promise<boolean>;
+
 const isCorruption = (error: unknown): boolean => error instanceof RaftError && error.code === 'STORAGE_CORRUPT';
 
 /** Returns the fields of a corrupt record that still say whose it is, and where its log is. */
@@ -44,9 +47,13 @@ export class StoredCopy {
     return copies;
   }
 
-  /** Returns what a deletion would lose. Nobody else is known to have what cannot be read. */
-  async loss(): Promise<Loss | null> {
+  /**
+   * Returns what a deletion would lose. Nobody else is known to have what cannot be read.
+   * @param hasKept `hasKeptChanges`. Custom storage needs none, so pages without `signOut` do not bundle it.
+   */
+  async loss(hasKept?: KeptCheck): Promise<Loss | null> {
     try {
+      if (await hasKept?.(this.#database, this.group)) return { code: 'UNSENT_COMMANDS', group: this.group };
       const record = await this.#database.group(this.group);
       return record && (await storedLoss(this.#database, record));
     } catch (error) {
@@ -56,8 +63,8 @@ export class StoredCopy {
   }
 
   /** Checks again, because a tab may have written before it stopped. Returns the loss if that prevents the deletion. */
-  async delete(discard: boolean): Promise<Loss | null> {
-    const loss = discard ? null : await this.loss();
+  async delete(discard: boolean, hasKept?: KeptCheck): Promise<Loss | null> {
+    const loss = discard ? null : await this.loss(hasKept);
     if (loss !== null) return loss;
     const database = this.#database;
     const record = await database.group(this.group).catch((error: unknown) => {

@@ -6,7 +6,6 @@ import { mayBeDeleted } from '../identity/sign-out-notice.ts';
 import { decodeHeader } from '../machine/log-command.ts';
 import { outboxStore, type SharedDatabase } from '../storage/cross-tab-database.ts';
 import { type Database, type GroupRecord, storeOf } from '../storage/database.ts';
-import { hasKeptChanges } from '../storage/kept-table.ts';
 import { RecordDatabase } from '../storage/record-storage.ts';
 import type { Placement } from '../storage/storage.ts';
 import { StoredState } from '../storage/stored-state.ts';
@@ -27,7 +26,6 @@ function isLastSent(entry: Entry, { session, next }: Placement): boolean {
 /** A tab that closes right after an outcome leaves that command in its outbox, so this also looks at the log. */
 async function hasUnsent(database: Database, record: GroupRecord): Promise<boolean> {
   const { group } = record;
-  if (await hasKeptChanges(database.kept, group)) return true;
   if ((await database.waiting(group, storeOf(record))) === 0) return false;
   if (!(database instanceof RecordDatabase)) return true;
   const entries = (await database.committed(storeOf(record)))?.state.entries ?? [];

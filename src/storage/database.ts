@@ -13,6 +13,7 @@ import type { GroupRoom } from '../identity/group-room.ts';
 import type { SignOutNotice } from '../identity/sign-out-notice.ts';
 import { type GroupId, type PersonId, isGroupId, isMemberId } from '../ids.ts';
 import type { GroupTimes } from './group-times.ts';
+import type { DatabaseUser } from './indexeddb/indexeddb-connection.ts';
 import type { KeptTable } from './kept-table.ts';
 import type { LostEntries, RetainedLog } from './retained-log.ts';
 import type { Rival } from './rival.ts';
@@ -169,8 +170,10 @@ export type GroupChange = Partial<Omit<GroupRecord, 'group'>>;
 
 /** A host's persistent data. Its identity and its stores share one database, so that neither can be lost alone. */
 export interface Database extends HostIdentity {
-  /** The failed commands that wait for their user's decision. Only the built-in IndexedDB storage has it. @internal */
-  readonly kept?: KeptTable;
+  /** The table of failed commands, or the connection on which `keptTableOf` builds it. @internal */
+  readonly kept?: KeptTable | DatabaseUser;
+  /** Deletes a group's kept rows. Their tombstones stay. @internal */
+  removeKept?(group: GroupId): Promise<unknown>;
   /** Returns the records of all groups, skipping corrupt ones. */
   groups(): Promise<readonly GroupRecord[]>;
   /**

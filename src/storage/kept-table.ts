@@ -34,7 +34,7 @@ export type KeptWrite =
   | { readonly group: GroupId; readonly put: KeptRow }
   | { readonly group: GroupId; readonly take: string };
 
-/** `Database.kept`. The stores of a database that has it also commit `OutboxChange.kept`. */
+/** See `keptTableOf`. The stores of a database that has it also commit `OutboxChange.kept`. */
 export interface KeptTable {
   /** Reads both in one transaction. The caller validates the rows, and ignores those with a tombstone. */
   read(group: GroupId): Promise<{ readonly rows: readonly KeptRow[]; readonly taken: readonly string[] }>;
@@ -43,15 +43,4 @@ export interface KeptTable {
    * @throws RaftError QUOTA_EXCEEDED, STORAGE_FAILED, CLOSED
    */
   write(writes: readonly KeptWrite[]): Promise<boolean>;
-}
-
-/** Returns a group's rows that have no tombstone. */
-export async function listedRows(table: KeptTable, group: GroupId): Promise<readonly KeptRow[]> {
-  const { rows, taken } = await table.read(group);
-  return rows.filter(({ id }) => !taken.includes(id));
-}
-
-/** Returns whether deleting a group would lose a kept change. A `result` only describes a saved one. */
-export async function hasKeptChanges(table: KeptTable | undefined, group: GroupId): Promise<boolean> {
-  return table !== undefined && (await listedRows(table, group)).some(({ review }) => review?.fate !== 'result');
 }

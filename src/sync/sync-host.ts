@@ -1,6 +1,8 @@
 /** Gives a tracker what the public `Group` lacks, from the host that has opened the group. */
+import { failureSourceOf } from '../host/failure-source.ts';
 import type { LocalGroup } from '../host/local-group.ts';
 import { rootOf } from '../host/signing-out.ts';
+import { keptTableOf } from '../storage/kept-table-of.ts';
 import type { SomeGroup, SyncHost } from './context.ts';
 import type { SyncEnvironment } from './environment.ts';
 import { previewCommand } from './preview-command.ts';
@@ -29,8 +31,8 @@ export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHo
   const { replica } = group.control;
   const { database } = local.platform;
   return {
-    failures: local.proposals.keeper,
-    table: database.kept,
+    failures: failureSourceOf(local),
+    table: keptTableOf(database),
     memory: environment.memory.of(database.host, group.id),
     // After a failed write, the next page's tracker gets the early failures from memory, and writes again.
     markTracked: () => markTracked(local).catch(() => undefined),

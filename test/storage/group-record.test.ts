@@ -41,7 +41,8 @@ const keys: Required<GroupKeys> = {
   isUnlisted: true,
   isSpare: true,
 };
-const full: Required<GroupRecord> = {
+// Only a database with kept rows needs `keepsFailures`: see test/sync/failure-keeper.test.ts.
+const full: Required<Omit<GroupRecord, 'keepsFailures'>> = {
   ...record(group),
   account: 'auth0|zoë' as PersonId,
   staleLog: { member: record(group).member, recoveries: 1 },

@@ -45,6 +45,11 @@ export class KeptDatabase extends MemoryDatabase {
     return records;
   }
 
+  removeKept(group: GroupId): Promise<void> {
+    this.#of(group).rows.clear();
+    return Promise.resolve();
+  }
+
   override removeGroup(group: GroupId): Promise<void> {
     this.#groups.delete(group);
     return super.removeGroup(group);

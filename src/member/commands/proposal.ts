@@ -60,7 +60,7 @@ export interface KeptFailure {
   /** Stores the command's row, in the transaction that removes the command. */
   readonly kept: KeptWrite | undefined;
   /** Called when no outbox has the command any more, with whether `kept` was written. */
-  readonly done: (isStored: boolean) => void;
+  done: (isStored: boolean) => void;
 }
 
 /** Keeps failed commands for their user. `host/failure-keeper.ts` implements it. */

@@ -8,7 +8,7 @@ export function indexedDbKept(connection: DatabaseUser): KeptTable {
     read: (group) =>
       connection.use('reading the storage', async (database) => {
         const [rows, taken] = await readAtOnce<'chunks', unknown[][]>(database, 'chunks', (store) =>
-          Promise.all([store.getAll(rangeOf(group, 'kept')), store.getAll(rangeOf(group, 'taken'))]),
+          Promise.all([store.getAll(keptRange(group, 'kept')), store.getAll(keptRange(group, 'taken'))]),
         );
         return { rows: rows as KeptRow[], taken: taken as string[] };
       }),
@@ -37,5 +37,5 @@ export function requestKept(transaction: IDBTransaction, writes: readonly KeptWr
   }
 }
 
-const rangeOf = (group: GroupId, kind: 'kept' | 'taken'): IDBKeyRange =>
+export const keptRange = (group: GroupId, kind: 'kept' | 'taken'): IDBKeyRange =>
   IDBKeyRange.bound([group, kind], [group, kind, []]);

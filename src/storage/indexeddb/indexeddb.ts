@@ -12,7 +12,6 @@ import { RaftError } from '../../errors.ts';
 import { type HostIdentity, type HostKeys } from '../../identity/host-keys.ts';
 import { type GroupId, type HostId, isGroupId, isMemberId } from '../../ids.ts';
 import type { GroupChange, GroupRecord } from '../database.ts';
-import type { KeptTable } from '../kept-table.ts';
 import { mergeBatches } from '../merged-batches.ts';
 import { orderedTables, singleTables } from '../record-tables.ts';
 import {
@@ -23,7 +22,7 @@ import {
   transactionOptions,
   writeAtOnce,
 } from './indexeddb-connection.ts';
-import { indexedDbKept } from './indexeddb-kept.ts';
+import { keptRange } from './indexeddb-kept.ts';
 import { loadIdentity } from './stored-identity.ts';
 import { acceptedDurability, IndexedDbRecords, requestChange } from './indexeddb-records.ts';
 import { encodeFencingRecord } from '../record-format.ts';
@@ -58,7 +57,7 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
   /** The durability level that the browser accepts for this database's writes. See `acceptedDurability`. */
   readonly durability: Durability;
   /** @internal */
-  readonly kept: KeptTable;
+  readonly kept: IndexedDbConnection;
   readonly #name: string;
   readonly #connection: IndexedDbConnection;
   readonly #requestedDurability: 'strict' | 'relaxed';
@@ -73,7 +72,7 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
     super();
     this.#name = name;
     this.#connection = connection;
-    this.kept = indexedDbKept(connection);
+    this.kept = connection;
     this.host = host;
     this.keys = keys;
     this.#requestedDurability = requested;
@@ -196,6 +195,15 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
     return this.#connection.use(`deleting group ${group}`, async (database) => {
       while (!(await removeAll(database, group)));
     });
+  }
+
+  /** @internal */
+  removeKept(group: GroupId): Promise<unknown> {
+    return this.#connection.use('writing to the storage', (database) =>
+      writeAtOnce(database, ['chunks'], (transaction) =>
+        transaction.objectStore('chunks').delete(keptRange(group, 'kept')),
+      ),
+    );
   }
 
   override async waiting(group: GroupId, store: GroupId): Promise<number> {

@@ -1,0 +1,16 @@
+/** Opens the kept rows of a database. These are no methods, so that bundlers omit them from pages that read none. */
+import type { GroupId } from '../ids.ts';
+import type { Database } from './database.ts';
+import { indexedDbKept } from './indexeddb/indexeddb-kept.ts';
+import type { KeptTable } from './kept-table.ts';
+
+/** Returns undefined for memory and custom storage. */
+export function keptTableOf({ kept }: Database): KeptTable | undefined {
+  return kept && 'use' in kept ? indexedDbKept(kept) : kept;
+}
+
+/** Returns whether deleting a group would lose a kept change. A `result` only describes a saved one. */
+export async function hasKeptChanges(database: Database, group: GroupId): Promise<boolean> {
+  const { rows = [], taken = [] } = (await keptTableOf(database)?.read(group)) ?? {};
+  return rows.some(({ id, review }) => review?.fate !== 'result' && !taken.includes(id));
+}
