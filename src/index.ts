@@ -30,6 +30,7 @@ import { openUnlessAborted, throwIfAborted, unlessAborted } from './group/calls.
 import type { Group } from './group/group.ts';
 import type { Waiting } from './group/status.ts';
 import { forgetUnused } from './host/forget-unused.ts';
+import { hasKeptChanges } from './storage/kept-table-of.ts';
 import type { Host } from './host/host.ts';
 import {
   type GroupOptions,
@@ -599,7 +600,7 @@ export async function forgetUnusedGroups(options: ForgetUnusedOptions): Promise<
   const read = validate(options);
   return changeStores(read, async (host) => {
     const dayMs = 24 * 60 * 60 * 1000;
-    const records = await forgetUnused(host, Date.now() - read.days * dayMs);
+    const records = await forgetUnused(host, Date.now() - read.days * dayMs, hasKeptChanges);
     for (const { group } of records) eraseKeptText(group);
     return records.map((record) => describe(record, 0));
   });

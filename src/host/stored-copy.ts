@@ -12,7 +12,7 @@ import { deleteMember } from './stored-member.ts';
 type AnyDatabase = Database & Partial<Pick<RecordDatabase, 'listed'>> & Partial<SharedDatabase>;
 
 /** Looks for unsaved changes outside the outboxes. */
-type KeptCheck = (database: Database, group: GroupId) => Promise<boolean>;
+export type KeptCheck = (database: Database, group: GroupId) => Promise<boolean>;
 
 const isCorruption = (error: unknown): boolean => error instanceof RaftError && error.code === 'STORAGE_CORRUPT';
 
