@@ -132,7 +132,8 @@ export class ChangeSender {
     const waiting = this.#list.rows.filter((row) => awaitsOwnRules(this.#context, row));
     if (waiting.length === 0) return [];
     // A replica that is still loading knows no version, and so no pending upgrade either.
-    return group.control.replica().hasState && group.versions.pendingUpgrade === null ? waiting : [];
+    const { version } = group.control.replica().member.components.machine;
+    return version !== null && group.versions.pendingUpgrade === null ? waiting : [];
   }
 
   /** Sends the rows that are `due`, in order, under the list's lock. */
