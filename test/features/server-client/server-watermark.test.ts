@@ -1,5 +1,8 @@
 /** What a page records of its server's store. Too much makes a crash look like a rollback; too little hides one. */
 import { expect, test, vi } from 'vitest';
+import type { NodeId } from '../../../src/core/types.ts';
+import { CloneDetection } from '../../../src/features/recovery/clone-detection.ts';
+import { LossReports } from '../../../src/features/recovery/loss-reports.ts';
 import { trackServerWatermark } from '../../../src/features/server-client/server-watermark.ts';
 import type { FeatureContext } from '../../../src/host/feature-context.ts';
 import { anyVersion } from '../../../src/machine/log-command.ts';
@@ -21,6 +24,22 @@ test("I2 attributes a server's entries only to the incarnation of its newest lin
   trackServerWatermark(context).onMemberChanged?.();
   for (const { link } of processes) connections.links.remove(link);
   expect(reported.mock.calls.map(([{ admission }]) => admission.point?.mark)).toEqual([2]);
+});
+
+test.each([
+  [1, true],
+  [2, false],
+])('I9 during a takeover, the entries of incarnation %i count for incarnation 1: %s', async (mark, counts) => {
+  const { hosts, groups } = await new Tabs().gather(3);
+  const contexts = groups.map(({ id }, i) => hosts[i]?.internals().groups.get(id) ?? expect.fail());
+  const [, networked = expect.fail(), visible = expect.fail()] = contexts.map(({ replicas }) => replicas.networked);
+  const server = 'server' as NodeId;
+  const { term, commit } = visible.member.status();
+  networked.lastSeen.recordServerTerm(server, term + 1, 1);
+  visible.lastSeen.recordServerTerm(server, term, mark);
+  const context = { replicas: { networked, visible } } as FeatureContext;
+  const { watermarkOf } = new CloneDetection(context, new LossReports(context)).admission();
+  expect(watermarkOf?.(server)).toEqual({ mark: 1, commit: counts ? commit : 0 });
 });
 
 /** A page that has applied command 9, and whose server leads and has reported less. */
