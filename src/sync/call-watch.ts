@@ -17,9 +17,9 @@ interface Call {
 }
 
 /** Calls `listener` when there may be new pending commands, and before any of them can settle. */
-export function onPending({ group, signal }: SyncContext, listener: () => void): void {
-  signal.addEventListener('abort', group.on('pending', listener));
-  signal.addEventListener('abort', group.control.observables.optimistic.onLocalChange(listener));
+export function onPending({ group }: SyncContext, listener: () => void): void {
+  group.on('pending', listener);
+  group.control.observables.optimistic.onLocalChange(listener);
 }
 
 export class CallWatch {

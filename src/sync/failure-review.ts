@@ -76,11 +76,9 @@ export class FailureReview {
   }
 
   #unlessStopped(removed: Promise<boolean>): Promise<boolean | 'stopped'> {
-    const { signal } = this.#context;
     return new Promise((resolve) => {
-      const stop = (): void => resolve('stopped');
-      signal.addEventListener('abort', stop);
-      void removed.then(resolve).then(() => signal.removeEventListener('abort', stop));
+      const unsubscribe = this.#context.group.on('stopped', () => resolve('stopped'));
+      void removed.then(resolve).then(unsubscribe);
     });
   }
 
