@@ -15,12 +15,15 @@ export function refuseSwallowedOptions(): void {
   );
 }
 
-/** Returns an option of the package manager's command line, unless it only selects what to run or silences npm. */
+/** Returns an option of the package manager's command line, unless it only selects the project or silences npm. */
 function typedOption(): string | undefined {
-  const harmless = /^--((prefix|cwd|workspaces?|if-present|silent|yes|no|no-yes|(prefer-)?offline) |loglevel silent)/;
+  const harmless = /^--((prefix|cwd|workspaces?|if-present|silent) |loglevel silent)/;
   const words = packageManagerWords();
   return words.find((word, i) => word.startsWith('-') && !harmless.test(`${word} ${words[i + 1]}`));
 }
+
+/** The options that tell npx whether to download a command. After `npm run`, `-n` may be meant as a dry run. */
+const downloadOption = /^--(yes|no|no-yes|(prefer-)?offline)$/;
 
 const before = (words: readonly string[], end: string): string[] => words.slice(0, [...words, end].indexOf(end));
 
@@ -41,7 +44,8 @@ function packageManagerWords(): string[] {
   }
   const quoted = log?.match(/(?<= verbose argv ).*/)?.[0].match(/"(\\.|[^"\\])*"/g) ?? [];
   const words = quoted.map((word) => word.slice(1, -1));
-  return before(words, '--');
+  const kept = before(words, '--');
+  return script === 'npx' ? kept.filter((word) => !downloadOption.test(word)) : kept;
 }
 
 /** Only npm's log has its command line. The environment mixes options with settings, and lacks some, such as `-e`. */
