@@ -85,11 +85,12 @@ function workerOf(folder: string): string {
 /** Makes the page fetch its lazy chunks in advance. A deployment deletes them, and a tab can stay open for weeks. */
 function preloadTags(html: string, bundle: Bundle, base: string): object[] {
   return Object.values(bundle)
-    .filter(({ type, fileName }) => (type === 'chunk' || fileName.endsWith('.css')) && !html.includes(fileName))
-    .map(({ type, fileName }) => {
-      const kind = type === 'chunk' ? { rel: 'modulepreload' } : { rel: 'preload', as: 'style', crossorigin: true };
-      return { tag: 'link', attrs: { ...kind, href: base + fileName, fetchpriority: 'low' }, injectTo: 'head' };
-    });
+    .filter(({ type, fileName }) => type === 'chunk' && !html.includes(fileName))
+    .map(({ fileName }) => ({
+      tag: 'link',
+      attrs: { rel: 'modulepreload', href: base + fileName, fetchpriority: 'low' },
+      injectTo: 'head',
+    }));
 }
 
 /**
@@ -107,7 +108,7 @@ const registrationOf = (base: string): string => `
 /**
  * Returns plugins that let a single-page application open when the network fails or hangs. They add a service worker to
  * the build, register it, and preload lazy chunks. A reload still gets the newest deployment. Files in `public` are not
- * cached, and the dev server has no service worker.
+ * cached, and the dev server has no service worker. `build.cssCodeSplit` defaults to false.
  */
 export function offline(): OfflinePlugin[] {
   let config: SiteConfig;
@@ -127,6 +128,10 @@ export function offline(): OfflinePlugin[] {
     name: 'flotilla:offline',
     apply: isPageBuild,
     enforce: 'post',
+    // A lazy chunk fails once a deployment has deleted its stylesheet, and in Firefox, preloading does not prevent that.
+    config: ({ build }: { readonly build?: { readonly cssCodeSplit?: boolean } }) => ({
+      build: { cssCodeSplit: build?.cssCodeSplit ?? false },
+    }),
     configResolved(resolved: SiteConfig): void {
       refuseUnfitSite(resolved);
       config = resolved;

@@ -34,6 +34,11 @@ test("lists every asset but source maps, adds no inline script, and keeps the pr
   expect(project.read('dist/.vite/manifest.json')).toContain(file);
 });
 
+test('loads the styles of lazy chunks with the page, unless the project splits them', async () => {
+  expect((await built({})).read('dist/index.html')).toContain('stylesheet');
+  expect((await built({ build: { cssCodeSplit: true } })).read('dist/index.html')).not.toContain('stylesheet');
+});
+
 test('adds nothing to the build of a server', async () => {
   const project = await built({ build: { ssr: 'thread.js' } });
   expect(readdirSync(project.at('dist'))).toEqual([expect.stringMatching(/^thread/)]);
