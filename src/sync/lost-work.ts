@@ -56,7 +56,7 @@ export class LostWork implements Part {
   }
 
   reconcile(): void {
-    const { group, host } = this.#context;
+    const { group } = this.#context;
     // Until this browser has joined again, it shows the old history, which has all of a copy's commands.
     const hasJoined = group.status().phase === 'running';
     if (hasJoined !== this.#hasJoined) {
@@ -64,12 +64,9 @@ export class LostWork implements Part {
       this.#listing = 'incomplete';
       this.#load();
     }
-    if (!hasJoined || this.#copies.length === 0) return;
-    const isAllOnDisk =
-      group.pending.every(({ isPersisted }) => isPersisted) &&
-      host.failures.unstored + this.#changes.counts().settling === 0;
+    if (!hasJoined) return;
     for (const { id, phase, comparison } of this.#copies) {
-      const isUnneeded = phase === 'added' ? isAllOnDisk : comparison?.isRedundant;
+      const isUnneeded = phase === 'added' ? this.#isAllOnDisk : comparison?.isRedundant;
       if (!isUnneeded || this.#deleting.has(id)) continue;
       this.#deleting.add(id);
       this.#forget(id).catch(() => this.#loadAfter(afterFailureMs));
@@ -85,6 +82,13 @@ export class LostWork implements Part {
       notices.push({ id: 'copies', kind: 'error', text: this.#context.texts.error(this.#listing.error), actions: [] });
     }
     return notices;
+  }
+
+  /** A stopped group lists no pending command, even if it has lost one. */
+  get #isAllOnDisk(): boolean {
+    const { group, host } = this.#context;
+    const inMemory = host.failures.unstored + this.#changes.counts().settling;
+    return inMemory === 0 && group.status().stopped === null && group.pending.every(({ isPersisted }) => isPersisted);
   }
 
   get #undecided(): LostCopy[] {
@@ -158,9 +162,15 @@ export class LostWork implements Part {
     // A ticked change may have been replaced by another since the user saw it.
     const isFinal = copy.comparison?.isWhole === true && chosen.length === ticked.length;
     let isAdded = false;
+    const add = async (): Promise<void> => {
+      await this.#send(copy.id, chosen);
+      // Delete before the next tab has the lock: `lostChanges` may give it other commands for the same changes.
+      // Otherwise, or after a failure, `reconcile` deletes the copy.
+      if (isFinal && this.#isAllOnDisk) await this.#delete(copy.id).catch(() => undefined);
+    };
     copy.phase = 'adding';
     try {
-      await this.#queue.run(() => this.#locked(() => this.#send(copy.id, chosen)));
+      await this.#queue.run(() => this.#locked(add));
       isAdded = isFinal;
       return undefined;
     } finally {
@@ -197,13 +207,15 @@ export class LostWork implements Part {
   }
 
   #forget(copy: GroupId): Promise<void> {
+    return this.#queue.run(() => this.#locked(() => this.#delete(copy)));
+  }
+
+  async #delete(copy: GroupId): Promise<void> {
     const { group, host, environment } = this.#context;
-    return this.#queue.run(async () => {
-      await this.#locked(() => host.forgetCopy(copy));
-      this.#copies = this.#copies.filter(({ id }) => id !== copy);
-      environment.broadcast(group.id);
-      this.#context.changed();
-    });
+    await host.forgetCopy(copy);
+    this.#copies = this.#copies.filter(({ id }) => id !== copy);
+    environment.broadcast(group.id);
+    this.#context.changed();
   }
 
   async #locked<Value>(task: () => Promise<Value>): Promise<Value> {
