@@ -72,19 +72,28 @@ export function createPageContext(
   return context;
 }
 
+/** The event is always deferred, so a part can listen to the signal even if the group has stopped already. */
+function stopSignal(group: SomeGroup): AbortSignal {
+  const running = new AbortController();
+  group.on('stopped', () => running.abort());
+  return running.signal;
+}
+
+/** Returns the context for one part. Node warns of a leak if a signal has more than ten listeners. */
+export function withOwnSignal(context: SyncContext): SyncContext {
+  return Object.create(context, { signal: { value: stopSignal(context.group) } }) as SyncContext;
+}
+
 export function createContext(
   group: SomeGroup,
   options: () => SomeOptions,
   environment: SyncEnvironment,
   changed: () => void,
 ): SyncContext {
-  const running = new AbortController();
-  // The event is always deferred, so the parts can listen to the signal even if the group has stopped already.
-  group.on('stopped', () => running.abort());
   return Object.assign(createPageContext(options, environment, changed), {
     group,
     host: syncHost(group, environment),
-    signal: running.signal,
+    signal: stopSignal(group),
     state: () => (group.control.replica().member.components.machine.canPreview ? group.optimistic : group.state),
   });
 }

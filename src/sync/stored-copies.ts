@@ -34,6 +34,7 @@ export async function readCopy(local: LocalGroup, id: GroupId): Promise<CopyCont
     const record = await local.platform.database.group(id);
     if (record === null) return null;
     const hasUnlisted = await hasUnlistedCommands(local, record);
+    // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- it returns what `Host.open` does
     copy = (await local.openAnother(record)) as SomeGroup;
     // `read` fails if the copy halts, as after a rollback. `state` would silently lack the later commands.
     const { value: state } = await copy.read();

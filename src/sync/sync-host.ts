@@ -27,6 +27,7 @@ async function markTracked({ platform: { database }, record }: LocalGroup): Prom
 }
 
 export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHost {
+  // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- only `LocalGroup` creates groups
   const local = group.control.owner as LocalGroup;
   const { replica } = group.control;
   const { database } = local.platform;

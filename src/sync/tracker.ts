@@ -3,7 +3,7 @@ import { invalid, validator } from '../arguments.ts';
 import type { RaftError } from '../errors.ts';
 import { createChanges } from './changes.ts';
 import type { Changes, Drafts, SomeGroup, SomeOptions, SyncContext, Updates } from './context.ts';
-import { createContext } from './create-context.ts';
+import { createContext, withOwnSignal } from './create-context.ts';
 import { createDrafts } from './drafts.ts';
 import type { SyncEnvironment } from './environment.ts';
 import { LostWork } from './lost-work.ts';
@@ -48,13 +48,13 @@ class Tracker implements StatusSource {
     const { getSnapshot, subscribe, changed } = new StatusStore(this, environment.clock);
     const context = createContext(group, () => this.#options, environment, changed);
     this.#context = context;
-    this.#changes = createChanges(context);
-    this.#drafts = createDrafts(context, this.#changes);
-    this.#updates = createUpdates(context, group);
-    this.#upgrading = new Upgrading(context);
-    this.#lost = new LostWork(context, this.#changes);
-    this.#size = new SizeWatch(context);
-    this.#replay = new ReplayWatch(context);
+    this.#changes = createChanges(withOwnSignal(context));
+    this.#drafts = createDrafts(withOwnSignal(context), this.#changes);
+    this.#updates = createUpdates(withOwnSignal(context), group);
+    this.#upgrading = new Upgrading(withOwnSignal(context));
+    this.#lost = new LostWork(withOwnSignal(context), this.#changes);
+    this.#size = new SizeWatch(withOwnSignal(context));
+    this.#replay = new ReplayWatch(withOwnSignal(context));
     this.api = {
       getSnapshot,
       subscribe,
