@@ -375,7 +375,9 @@ async function continueWithoutAnn(week: Week): Promise<void> {
   await ann.comeBack(week.title);
   await expect(ann.page.getByRole('alert')).toContainText('recent changes may be missing');
   await ann.button('Open again').click();
-  await allSee(week, ann, ben);
+  await ann.sees(saved);
+  await expect(ann.status).toHaveText('You have earlier changes to review');
+  await allSee(week, ben);
   await addLostCard(week, ann, 'Done', 'Lock the door');
   await ann.add('To do', 'Come home');
   saved['To do'].unshift('Come home');

@@ -42,7 +42,7 @@ test('finds a limit that only the page checks, and shrinks the failure @long', a
   const output = await firstFailure(
     ['src/board.ts', '    checkRoom(board, to);\n', ''],
     ['src/columns.tsx', '<NewCard column={id}', '<NewCard isFull={count >= (limit ?? Infinity)} column={id}'],
-    ['src/columns.tsx', 'NewCard({ column, change }: {', 'NewCard({ isFull, column, change }: { isFull: boolean;'],
+    ['src/columns.tsx', 'NewCard({ column }: {', 'NewCard({ isFull, column }: { isFull: boolean;'],
     ['src/columns.tsx', 'draft.save();', 'if (!isFull) draft.save();'],
   );
   expect(output).toContain('the invariant fails');

@@ -17,7 +17,7 @@ declare const probe: { counts: Counts; propose: (command: object) => Promise<unk
 const insertions: Readonly<Record<string, readonly [after: RegExp, code: string]>> = {
   'card.tsx': [/function CardView\(.*\{\n/, "probe.count('renders');"],
   'board.ts': [/export function apply\(.*\{\n/, "probe.count('reducerRuns');"],
-  'board-view.tsx': [/const group = useGroup\(\);/, 'probe.expose(group);'],
+  'title.tsx': [/const group = useGroup\(\);/, 'probe.expose(group);'],
   'capture.ts': [
     /^/,
     `globalThis.probe = {
@@ -107,9 +107,7 @@ function testCosts(test: ReturnType<typeof starterTest>): void {
 base.describe('with React Compiler @long', () => {
   const compiled = new Set<string>();
   const test = starterTest(counting, reactCompiler(compiled));
-  test.beforeAll(() =>
-    expect([...compiled]).toEqual(expect.arrayContaining(['CardView', 'RefusedCards', 'useChanges'])),
-  );
+  test.beforeAll(() => expect([...compiled]).toEqual(expect.arrayContaining(['CardView', 'BoardPage', 'useUndo'])));
   testCosts(test);
 });
 

@@ -174,11 +174,11 @@ test('a copy with nothing to offer stays until its user deletes it @long', async
     await add(page, 'To do', 'Cook');
     await button(page, 'Remove Cook').click();
   });
-  await expect(region(ann, 'Kept copy')).toContainText('nothing in it to add');
+  await expect(region(ann, 'Lost changes')).toContainText('nothing in it to add');
   await ann.reload();
-  await button(ann, 'Delete the copy').click();
+  await button(ann, 'Discard').click();
   expect(await storedCopies(ann)).toBe(1);
-  await button(ann, 'Delete').click();
+  await button(ann, 'Delete the copy').click();
   await expect.poll(() => storedCopies(ann)).toBe(0);
 });
 

@@ -129,7 +129,7 @@ test('a copy that a rollback has made unreadable is kept, and offered after the 
   await save(ben, 'Boots');
   await ann.goto(address);
   await button(ann, 'Open again').click();
-  await expect(region(ann, 'Kept copy')).toContainText('need another version');
+  await expect(region(ann, 'Lost changes')).toContainText('need another version');
   await ann.screenshot({ path: info.outputPath('kept-copy.png') });
 
   await site.deploy();

@@ -266,7 +266,7 @@ test.describe('without fingerprints', () => {
   test('a rolled-back page keeps the text of an unsent card @long', async ({ site, visit }) => {
     const { ben } = await rollBackWithOutbox({ site, visit });
     await expect(region(ben, 'Refused cards')).toContainText('ShopNot saved: This needs another version of the app.');
-    await expect(status(ben)).toHaveText(saved);
+    await expect(status(ben)).toHaveText('You have 1 unsaved change to review');
   });
 });
 

@@ -5,18 +5,18 @@ import { join } from 'node:path';
 import type { BrowserContext, BrowserContextOptions, Locator, Page, TestType } from 'playwright/test';
 import type { Plugin } from 'vite';
 import { serve, type Site } from '../scripts/shared/pages.ts';
-import { flotilla } from '../src/vite/index.ts';
+import { flotilla, offline } from '../src/vite/index.ts';
 import { test as base, expect } from './fixtures.ts';
 
 const asStarter: Plugin = {
   name: 'starter',
-  config: () => ({ base: '/', build: { manifest: 'build-manifest.json', chunkSizeWarningLimit: Infinity } }),
+  config: () => ({ base: '/', build: { chunkSizeWarningLimit: Infinity } }),
 };
 
 export async function serveStarter(...plugins: readonly Plugin[]): Promise<Site> {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-starter-'));
   const server = flotilla({ url: '/signaling', iceServers: [], store: { directory } });
-  const site = await serve('examples/board', [asStarter, server, ...plugins]);
+  const site = await serve('examples/board', [asStarter, offline(), server, ...plugins]);
   return { url: site.url, close: () => site.close().then(() => rmSync(directory, { recursive: true })) };
 }
 

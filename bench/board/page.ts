@@ -5,7 +5,7 @@
 import type { CDPSession, Page } from 'playwright';
 import type { Plugin } from 'vite';
 import { middleOf } from '../../scripts/shared/figures.ts';
-import { flotilla } from '../../src/vite/index.ts';
+import { flotilla, offline } from '../../src/vite/index.ts';
 import { launch, servePages } from '../browsers.ts';
 import type { Measure, Report } from '../measure.ts';
 import { step, temporaryFolder, wait } from '../watchdog.ts';
@@ -23,7 +23,7 @@ const asStarter: Plugin = {
   name: 'starter',
   config: () => ({
     base: '/',
-    build: { minify: true, manifest: 'build-manifest.json', chunkSizeWarningLimit: Infinity },
+    build: { minify: true, chunkSizeWarningLimit: Infinity },
   }),
 };
 
@@ -198,7 +198,7 @@ async function measure(report: Report, boards: readonly OpenBoard[], turns: numb
 export const boardPage: Measure = async (report, options) => {
   const { sizes, rounds } = planOf(options);
   const server = flotilla({ url: '/signaling', iceServers: [], store: { directory: temporaryFolder() } });
-  const url = await servePages('examples/board', [asStarter, server]);
+  const url = await servePages('examples/board', [asStarter, offline(), server]);
   const boards: OpenBoard[] = [];
   for (const cards of sizes) boards.push(await createBoard(url, cards));
   await measure(report, boards, rounds, { leave, open });

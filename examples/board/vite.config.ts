@@ -1,14 +1,14 @@
 import react from '@vitejs/plugin-react';
-import { flotilla, releases } from 'flotilla/vite';
+import { flotilla, offline, releases } from 'flotilla/vite';
 import { defineConfig } from 'vitest/config';
-import { preloadLazyChunks } from './preload-lazy-chunks.ts';
 
 export default defineConfig(({ mode }) => ({
   plugins: [
     // A production build runs the frozen rules in releases/, and fails if src/board.ts has changed since.
     releases('src/board.ts'),
     react(),
-    preloadLazyChunks,
+    // Adds a service worker, which opens the page when the network fails or hangs.
+    offline(),
     // Serves the Worker's two addresses on your computer, so that `dev`, `preview` and `test` need no account.
     flotilla({
       url: '/signaling',
@@ -19,7 +19,6 @@ export default defineConfig(({ mode }) => ({
   ],
   build: {
     outDir: mode === 'test' ? 'test-results/site' : 'dist', // a test build has unreleased rules
-    manifest: 'build-manifest.json', // the files that public/service-worker.js caches
     chunkSizeWarningLimit: 1500, // React, the router and Flotilla together exceed the default of 500 kB
   },
   test: { dir: 'src' },

@@ -1,57 +1,39 @@
 /** The page of one board: opens its group, and says why if that waits or fails. */
 import { isGroupId, openInApp } from 'flotilla';
-import { useConnection, useOpenGroup } from 'flotilla/react';
-import { Link, useParams } from 'react-router';
+import { useOpenGroup, useSyncStatus } from 'flotilla/react';
+import { Link, useNavigate, useParams } from 'react-router';
 import { BoardView } from './board-view.tsx';
+import { createCopy } from './copy.ts';
 import { Leave } from './dialogs.tsx';
-import { GroupProvider, options, sentenceOf, useGroup } from './group.ts';
-import { ErrorBoundary, Halted, needsOtherVersion } from './updates.tsx';
+import { ErrorBoundary, Message } from './failure.tsx';
+import { GroupProvider, options } from './group.ts';
+import { syncOptions } from './sync.ts';
 
 export function BoardPage() {
   const { id = '' } = useParams();
+  const navigate = useNavigate();
   const opened = useOpenGroup(openInApp, { ...options, id }, id);
+  const { state, show } = useSyncStatus(opened, {
+    ...syncOptions,
+    copy: async (board) => navigate(`/boards/${await createCopy(board)}`),
+  });
 
-  function content() {
-    if (opened.status === 'opening') return <Message text={opened.waiting?.reason ?? 'Opening…'} />;
-    if (opened.status === 'failed') return <Failure error={opened.error} reopen={opened.reopen} />;
-    if (opened.stopped) return <Failure error={opened.stopped} reopen={opened.reopen} />;
-    return (
-      <GroupProvider key={id} group={opened.group}>
-        <ErrorBoundary group={opened.group}>
-          <OpenBoard reopen={opened.reopen} />
-        </ErrorBoundary>
-      </GroupProvider>
-    );
-  }
-
+  // A blocked board may be stale. Its fields can go with it, because their text is in drafts.
   return (
     <>
       <nav>
         <Link to="/">← My boards</Link>
         {isGroupId(id) && <Leave id={id} />}
       </nav>
-      {content()}
+      {opened.status === 'open' && state !== 'blocked' ? (
+        <GroupProvider key={id} group={opened.group}>
+          <ErrorBoundary>
+            <BoardView showStatus={show} />
+          </ErrorBoundary>
+        </GroupProvider>
+      ) : (
+        <Message show={show} />
+      )}
     </>
-  );
-}
-
-/** A halted page has a stale state, so it shows no board. Its group stays open, because the others may need its vote. */
-function OpenBoard({ reopen }: { reopen: () => void }) {
-  const group = useGroup();
-  const halted = useConnection(({ member }) => member.halted);
-  return halted ? <Halted error={halted} group={group} /> : <BoardView reopen={reopen} />;
-}
-
-function Failure({ error, reopen }: { error: unknown; reopen: () => void }) {
-  return needsOtherVersion(error) ? <Halted error={error} /> : <Message text={sentenceOf(error)} retry={reopen} />;
-}
-
-function Message({ text, retry }: { text: string; retry?: () => void }) {
-  return (
-    <main className="message">
-      <h1>Board</h1>
-      <p role={retry ? 'alert' : 'status'}>{text}</p>
-      {retry && <button onClick={retry}>Open again</button>}
-    </main>
   );
 }

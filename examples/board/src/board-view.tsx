@@ -1,23 +1,13 @@
 /** An open board: its title, toolbar, status line and columns. */
-import { useEffect } from 'react';
+import { type Ref, useEffect } from 'react';
 import { BoardColumns } from './columns.tsx';
 import { Share } from './dialogs.tsx';
-import { useStoredDrafts } from './drafts.ts';
-import { useGroup } from './group.ts';
-import { LostWork } from './lost-work.tsx';
 import { People } from './people.tsx';
-import { RefusedCards } from './refused-cards.tsx';
-import { SizeWarning } from './size-warning.tsx';
-import { StatusLine } from './status-line.tsx';
 import { Title } from './title.tsx';
-import { UpdateNotice } from './updates.tsx';
-import { useChanges } from './use-changes.ts';
-import { WaitingChanges } from './waiting-changes.tsx';
+import { useUndo } from './use-undo.ts';
 
-export function BoardView({ reopen }: { reopen: () => void }) {
-  const group = useGroup();
-  const { change, undo, redo, notice, setNotice } = useChanges(group);
-  useStoredDrafts(group, change);
+export function BoardView({ showStatus }: { showStatus: Ref<HTMLDivElement> }) {
+  const { undo, redo } = useUndo();
 
   useEffect(() => {
     function onKeyDown({ ctrlKey, metaKey, shiftKey, key, target }: KeyboardEvent) {
@@ -31,7 +21,7 @@ export function BoardView({ reopen }: { reopen: () => void }) {
   return (
     <main className="board">
       <header>
-        <Title change={change} />
+        <Title />
         <People />
         <div className="tools">
           <button onClick={undo} disabled={!undo}>
@@ -43,19 +33,8 @@ export function BoardView({ reopen }: { reopen: () => void }) {
           <Share />
         </div>
       </header>
-      <StatusLine reopen={reopen} />
-      <UpdateNotice />
-      <SizeWarning />
-      <WaitingChanges change={change} />
-      <LostWork change={change} />
-      <RefusedCards change={change} />
-      <BoardColumns change={change} />
-      {notice && (
-        <div className="notice">
-          <p role="alert">{notice}</p>
-          <button onClick={() => setNotice('')}>OK</button>
-        </div>
-      )}
+      <div ref={showStatus} />
+      <BoardColumns />
     </main>
   );
 }

@@ -3,8 +3,7 @@ import { type KeyboardEvent, memo, useRef } from 'react';
 import { flushSync } from 'react-dom';
 import { type Card, maxTextLength } from './board.ts';
 import { dragHelpId } from './dragging.tsx';
-import { isComposing, useDraft } from './drafts.ts';
-import type { Change } from './use-changes.ts';
+import { isComposing, useDraft, useSync } from './sync.ts';
 
 type Caret = { hasFocus: boolean; selection: Parameters<HTMLTextAreaElement['setSelectionRange']> };
 
@@ -27,10 +26,11 @@ function keepCaret(editor: HTMLTextAreaElement) {
 }
 
 // The reducer keeps the objects of unchanged cards, so `memo` skips them.
-export const CardView = memo(function CardView({ card, change }: { card: Card; change: Change }) {
+export const CardView = memo(function CardView({ card }: { card: Card }) {
   const { id, text } = card;
   const { ref, handleRef, isDragging } = useDraggable({ id });
-  const draft = useDraft(id, text, change);
+  const { submit } = useSync();
+  const draft = useDraft(id);
   const textButton = useRef<HTMLButtonElement>(null);
 
   function edit() {
@@ -65,6 +65,7 @@ export const CardView = memo(function CardView({ card, change }: { card: Card; c
         <textarea
           ref={keepCaret}
           data-card={id}
+          data-reload-safe
           aria-label="Card text"
           className="is-draft"
           maxLength={Math.max(maxTextLength, text.length)}
@@ -77,7 +78,7 @@ export const CardView = memo(function CardView({ card, change }: { card: Card; c
       <button
         className="remove"
         aria-label={`Remove ${text}`}
-        onClick={() => change({ op: 'remove', id, was: text })}
+        onClick={() => submit({ op: 'remove', id, was: text })}
       />
     </li>
   );

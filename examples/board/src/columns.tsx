@@ -4,34 +4,33 @@ import { useVersions } from 'flotilla/react';
 import { memo, type SubmitEvent } from 'react';
 import { type Card, type ColumnId, columnIds, columnRules, maxTextLength } from './board.ts';
 import { CardView } from './card.tsx';
-import { useDraft } from './drafts.ts';
 import { Announcer, dragSettings, useDragging } from './dragging.tsx';
 import { useReplicated } from './group.ts';
 import { Cursors } from './people.tsx';
-import type { Change } from './use-changes.ts';
+import { useDraft } from './sync.ts';
 
-export function BoardColumns({ change }: { change: Change }) {
+export function BoardColumns() {
   return (
     <DragDropProvider {...dragSettings}>
-      <ColumnList change={change} />
+      <ColumnList />
     </DragDropProvider>
   );
 }
 
-function ColumnList({ change }: { change: Change }) {
+function ColumnList() {
   const columns = useReplicated((board) => board.columns, { optimistic: true });
-  const { shown, announcement } = useDragging(columns, change);
+  const { shown, announcement } = useDragging(columns);
   return (
     <div className="columns">
       {columnIds.map((id) => (
-        <Column key={id} id={id} cards={shown[id]} change={change} />
+        <Column key={id} id={id} cards={shown[id]} />
       ))}
       <Announcer text={announcement} />
     </div>
   );
 }
 
-const Column = memo(function Column({ id, cards, change }: { id: ColumnId; cards: Card[]; change: Change }) {
+const Column = memo(function Column({ id, cards }: { id: ColumnId; cards: Card[] }) {
   const { name } = columnRules[id];
   // Until the board is upgraded, this page's limit is not the one in force.
   const limit = useVersions().pendingUpgrade ? undefined : columnRules[id].limit;
@@ -48,17 +47,17 @@ const Column = memo(function Column({ id, cards, change }: { id: ColumnId; cards
       </h2>
       <ul>
         {cards.map((card) => (
-          <CardView key={card.id} card={card} change={change} />
+          <CardView key={card.id} card={card} />
         ))}
       </ul>
-      <NewCard column={id} change={change} />
+      <NewCard column={id} />
       <Cursors column={id} />
     </section>
   );
 });
 
-function NewCard({ column, change }: { column: ColumnId; change: Change }) {
-  const draft = useDraft(column, '', change);
+function NewCard({ column }: { column: ColumnId }) {
+  const draft = useDraft(column);
 
   function add(event: SubmitEvent) {
     event.preventDefault();
@@ -70,6 +69,7 @@ function NewCard({ column, change }: { column: ColumnId; change: Change }) {
       <input
         aria-label={`New card in ${columnRules[column].name}`}
         placeholder="Add a card"
+        data-reload-safe
         maxLength={maxTextLength}
         className={draft.text === undefined ? '' : 'is-draft'}
         value={draft.text ?? ''}

@@ -5,11 +5,9 @@ import { QRCodeSVG } from 'qrcode.react';
 import { type ReactNode, useRef, useState } from 'react';
 import { useNavigate } from 'react-router';
 import { sentenceOf, useGroup } from './group.ts';
-import { discardUnsaved } from './refused-cards.tsx';
-import { discardWaiting } from './waiting-changes.tsx';
 
 /** A button that opens a modal dialog. The content is mounted only while it is open, so its state starts afresh. */
-export function Dialog({ label, className, children }: { label: string; className?: string; children: ReactNode }) {
+function Dialog({ label, className, children }: { label: string; className?: string; children: ReactNode }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [isOpen, setOpen] = useState(false);
   function open() {
@@ -21,7 +19,7 @@ export function Dialog({ label, className, children }: { label: string; classNam
       <button className={className} onClick={open}>
         {label}
       </button>
-      <dialog ref={dialog} aria-label={label} onClose={() => setOpen(false)}>
+      <dialog ref={dialog} className="dialog" aria-label={label} onClose={() => setOpen(false)}>
         <header>
           <h2>{label}</h2>
           <button className="remove" aria-label="Close" onClick={() => dialog.current?.close()} />
@@ -85,8 +83,6 @@ function ConfirmLeave({ id }: { id: GroupId }) {
     setLeaving(true);
     try {
       await signOut({ id, discard });
-      discardUnsaved(id);
-      discardWaiting(id);
       await navigate('/');
     } catch (reason) {
       setError(reason);

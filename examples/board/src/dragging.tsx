@@ -7,7 +7,7 @@ import { useDragDropManager, useDragDropMonitor } from '@dnd-kit/react';
 import { useEffect, useEffectEvent, useState } from 'react';
 import { columnRules, type Columns, findCard } from './board.ts';
 import { cardAfterDrop, type Place, placeAtHeight, placeBeside, withCardAt } from './placement.ts';
-import type { Change } from './use-changes.ts';
+import { useSync } from './sync.ts';
 
 export const dragSettings = {
   sensors: [
@@ -43,7 +43,8 @@ function describe({ id, start, now }: Drag) {
 }
 
 /** Returns the columns to show, and what to announce. Call it once, inside the `DragDropProvider`. */
-export function useDragging(columns: Columns, change: Change) {
+export function useDragging(columns: Columns) {
+  const { submit } = useSync();
   const manager = useDragDropManager();
   const [drag, setDrag] = useState<Drag>();
   const [outcome, setOutcome] = useState('');
@@ -67,7 +68,7 @@ export function useDragging(columns: Columns, change: Change) {
     const to = findCard(now, id);
     if (!from || !to || (from.column === to.column && from.before === to.before)) return;
     const before = cardAfterDrop(id, now[to.column], columns[to.column]);
-    change({ op: 'move', id, from: from.column, to: to.column, before });
+    submit({ op: 'move', id, from: from.column, to: to.column, before });
   }
 
   useDragDropMonitor({

@@ -23,11 +23,6 @@ export const options = {
   ...network,
 };
 
-export const { GroupProvider, useGroup, usePending, usePredictions, usePresence, useReplicated } = hooksFor(
-  machine,
-  presence,
-);
-
-export type BoardGroup = ReturnType<typeof useGroup>;
+export const { GroupProvider, useGroup, usePresence, useReplicated } = hooksFor(machine, presence);
 
 export const sentenceOf = (error: unknown) => (error instanceof RaftError ? error.userMessage : String(error));

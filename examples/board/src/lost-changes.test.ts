@@ -1,7 +1,7 @@
 import type { GroupId } from 'flotilla';
 import { expect, test } from 'vitest';
 import { apply, type Board, type Command, emptyBoard } from './board.ts';
-import { hasEveryCommand, lostChanges } from './lost-changes.ts';
+import { lostChanges } from './lost-changes.ts';
 
 const add = (id: string): Command => ({ op: 'add', id, text: id, to: 'todo', before: null });
 const edit = (id: string, text: string): Command => ({ op: 'edit', id, text, was: id });
@@ -51,26 +51,4 @@ test("another user's edit is replaced only if the user asks for it", () => {
     'Change “theirs” to “ours”?',
     'Remove “B”?',
   ]);
-});
-
-function isNeedless(commands: Command[], theirs: Command[], copy = run(start, commands), isComplete = true) {
-  return hasEveryCommand(run(start, theirs), copy, { id: 'copy' as GroupId, commands, isComplete });
-}
-
-test('a copy is needless only once the board has every one of its commands', () => {
-  const rename: Command = { op: 'rename', title: 'Trip', was: start.title };
-  const ours = [add('x'), edit('a', 'A'), remove('b'), move('c'), rename];
-  expect(isNeedless(ours, [...ours, add('y')])).toBe(true);
-  for (const index of ours.keys()) expect(isNeedless(ours, ours.toSpliced(index, 1))).toBe(false);
-});
-
-test('a copy is kept for what the comparison does not see', () => {
-  const reorder: Command = { op: 'move', id: 'c', from: 'todo', to: 'todo', before: 'a' };
-  const starred = start.columns.todo.map((card) => ({ ...card, isStarred: true }));
-  const withStars = { ...start, columns: { ...start.columns, todo: starred } };
-  expect(isNeedless([reorder], []), 'the order').toBe(false);
-  expect(isNeedless([], [], start, false), 'compacted commands').toBe(false);
-  expect(isNeedless([edit('a', 'A')], [], start), 'a command that the copy has refused').toBe(false);
-  expect(isNeedless([{ op: 'other', id: 'a' } as never], [], start), 'a new command').toBe(false);
-  expect(isNeedless([add('a')], [], withStars), 'a new field').toBe(false);
 });

@@ -1,9 +1,6 @@
 /** Compares the shared board with a copy that a recovery has left in this browser. */
-import type { GroupCopy } from 'flotilla';
-import { type Board, columnIds, columnRules, type Command, findCard } from './board.ts';
-
-/** A change that the copy has and the board lacks. It is doubtful if it could undo what somebody else has done. */
-export type LostChange = { command: Command; label: string; isDoubtful: boolean };
+import type { GroupCopy, LostChange } from 'flotilla';
+import { type Board, columnIds, columnRules, type Command } from './board.ts';
 
 function cardsById({ columns }: Board) {
   const cards = columnIds.flatMap((column) => columns[column].map((card) => ({ ...card, column })));
@@ -14,14 +11,14 @@ function cardsById({ columns }: Board) {
  * The two states show what differs, and the copy's lost commands show on which side it was changed. Without them, a
  * card that was added in the copy looks like one that was removed from the board.
  */
-export function lostChanges(board: Board, copy: Board, { commands, isComplete }: GroupCopy<Command>): LostChange[] {
+export function lostChanges(board: Board, copy: Board, { commands, isComplete }: GroupCopy<Command>) {
   const theirCards = cardsById(board);
   const ourCards = cardsById(copy);
   const histories = new Map<string, Command[]>();
   for (const command of commands) {
     if ('id' in command) histories.set(command.id, [...(histories.get(command.id) ?? []), command]);
   }
-  const changes: LostChange[] = [];
+  const changes: LostChange<Command>[] = [];
   /** @param isSure whether the copy has changed what the board still has; else it is offered only if `isOurs` */
   function offer(command: Command, label: string, isSure: boolean, isOurs: boolean) {
     if (isSure || isOurs || !isComplete) changes.push({ command, label, isDoubtful: !isSure });
@@ -60,23 +57,5 @@ export function lostChanges(board: Board, copy: Board, { commands, isComplete }:
     const isEdited = history.some(({ op }) => op === 'edit');
     offer({ op: 'add', id, text, to: column, before: null }, text, history[0]?.op === 'add', isEdited);
   }
-  // A move can be refused, and only the notice of the last change stays on the screen.
-  return changes.toSorted((a, b) => Number(a.command.op === 'move') - Number(b.command.op === 'move'));
-}
-
-/**
- * Whether the board shows the effect of every command that it had lost. An empty result of `lostChanges` does not prove
- * that: it ignores the order of cards, and any command or field that you add.
- */
-export function hasEveryCommand(board: Board, copy: Board, { commands, isComplete }: GroupCopy<Command>): boolean {
-  function has(command: Command) {
-    if (command.op === 'rename') return board.title === command.title;
-    if (!('id' in command)) return false;
-    const found = findCard(board.columns, command.id);
-    if (!found) return command.op === 'remove';
-    if (JSON.stringify(found.card) !== JSON.stringify(findCard(copy.columns, command.id)?.card)) return false;
-    if (command.op === 'move') return found.column === command.to && found.before === command.before;
-    return (command.op === 'add' || command.op === 'edit') && found.card.text === command.text;
-  }
-  return isComplete && commands.every(has);
+  return changes;
 }

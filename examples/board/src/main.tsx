@@ -4,8 +4,8 @@ import { createRoot } from 'react-dom/client';
 import { BrowserRouter, Navigate, Route, Routes } from 'react-router';
 import { BoardList } from './board-list.tsx';
 import { BoardPage } from './board-page.tsx';
-import { prepareOfflineStart } from './offline.ts';
-import { ErrorBoundary } from './updates.tsx';
+import { ErrorBoundary } from './failure.tsx';
+import 'flotilla/sync-status.css';
 import './style.css';
 
 createRoot(document.querySelector('#root')!).render(
@@ -21,6 +21,3 @@ createRoot(document.querySelector('#root')!).render(
     </ErrorBoundary>
   </StrictMode>,
 );
-
-// If this fails, as it does offline, the next visit tries again.
-if (import.meta.env.PROD) prepareOfflineStart().catch(() => undefined);

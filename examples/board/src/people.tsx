@@ -2,9 +2,8 @@
 import { type CSSProperties, useEffect } from 'react';
 import type { ColumnId } from './board.ts';
 import { maxNameLength, useGroup, usePresence } from './group.ts';
-import { localValue } from './local-value.ts';
+import { useName } from './use-name.ts';
 
-const myName = localValue('name', '');
 const nameOrGuest = (name: string) => name.trim() || 'Guest';
 
 function colourOf(member: string): CSSProperties {
@@ -24,7 +23,7 @@ function cursorAt({ type, x, y }: PointerEvent) {
 
 export function People() {
   const group = useGroup();
-  const name = myName.useValue();
+  const [name, setName] = useName();
   const others = usePresence(({ others }) => others.map(({ member, value }) => ({ member, name: value.name })));
 
   useEffect(() => {
@@ -48,9 +47,10 @@ export function People() {
       <input
         aria-label="Your name"
         placeholder="Your name"
+        data-reload-safe
         maxLength={maxNameLength}
         value={name}
-        onChange={({ target }) => myName.set(target.value)}
+        onChange={({ target }) => setName(target.value)}
       />
     </div>
   );

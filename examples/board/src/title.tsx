@@ -1,15 +1,14 @@
 /** The board's title, which is edited in place. */
 import { useEffect } from 'react';
 import { maxTitleLength } from './board.ts';
-import { isComposing, useDraft } from './drafts.ts';
 import { useGroup, useReplicated } from './group.ts';
-import type { Change } from './use-changes.ts';
+import { isComposing, useDraft } from './sync.ts';
 
-export function Title({ change }: { change: Change }) {
+export function Title() {
   const group = useGroup();
   const title = useReplicated((board) => board.title, { optimistic: true });
   // The draft hides other users' changes while this user types.
-  const draft = useDraft('title', title, change);
+  const draft = useDraft('title');
 
   // The list of boards shows this name without opening the board.
   useEffect(() => void group.rename(title).catch(console.warn), [group, title]);
@@ -19,6 +18,7 @@ export function Title({ change }: { change: Change }) {
       <title>{title}</title>
       <input
         aria-label="Board title"
+        data-reload-safe
         className={draft.text === undefined ? '' : 'is-draft'}
         value={draft.text ?? title}
         maxLength={Math.max(maxTitleLength, title.length)}
