@@ -1,8 +1,9 @@
 /** A database in memory that has a `KeptTable`, as IndexedDB does, for `TestBrowser.openOn`. Its commits can fail. */
 import { RaftError } from '../../src/errors.ts';
+import type { HostIdentity } from '../../src/identity/host-keys.ts';
 import type { GroupId } from '../../src/ids.ts';
 import type { KeptRow, KeptTable, KeptWrite } from '../../src/storage/kept-table.ts';
-import { MemoryDatabase } from '../../src/storage/memory.ts';
+import { MemoryDatabase, MemoryStores } from '../../src/storage/memory.ts';
 import type { RecordTables } from '../../src/storage/record-tables.ts';
 import type { Durability } from '../../src/storage/storage.ts';
 
@@ -13,13 +14,16 @@ interface GroupRows {
 
 type CommitHook = (writes: readonly KeptWrite[]) => Promise<void> | void;
 
+/** Databases on the same stores share their rows too. */
+const rowsOfStores = new WeakMap<MemoryStores, Map<GroupId, GroupRows>>();
+
 export class KeptDatabase extends MemoryDatabase {
   override durability: Durability = 'strict';
   /** Runs before each commit that has kept writes. It can delay the commit, or throw to refuse it. */
   beforeCommit: CommitHook | null = null;
   /** Runs after such a commit. If it throws, the writer never learns of its success, as in a crash. */
   afterCommit: CommitHook | null = null;
-  readonly #groups = new Map<GroupId, GroupRows>();
+  readonly #groups: Map<GroupId, GroupRows>;
   #lastCommit: Promise<unknown> = Promise.resolve();
 
   readonly kept: KeptTable = {
@@ -31,6 +35,12 @@ export class KeptDatabase extends MemoryDatabase {
     },
     write: (writes) => this.#commit(writes),
   };
+
+  constructor(identity: HostIdentity, stores: MemoryStores = new MemoryStores()) {
+    super(identity, stores);
+    this.#groups = rowsOfStores.get(stores) ?? new Map<GroupId, GroupRows>();
+    rowsOfStores.set(stores, this.#groups);
+  }
 
   override records(store: GroupId): RecordTables {
     const records = super.records(store);

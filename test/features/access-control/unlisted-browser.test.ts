@@ -3,8 +3,10 @@ import { describe, expect, test } from 'vitest';
 import type { RaftError } from '../../../src/errors.ts';
 import { restoreMember } from '../../../src/host/public-api.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
+import { hasKeptChanges, keptTableOf } from '../../../src/storage/kept-table-of.ts';
 import type { MemoryDatabase } from '../../../src/storage/memory.ts';
 import { exportGroup } from '../../../src/storage/write-backup.ts';
+import { KeptDatabase } from '../../sync/kept-database.ts';
 import { SplitWorld, type User, type WorldOptions } from '../recovery/split-world.ts';
 import { Browsers, isRunning, sayings, stopReasonOf } from './browsers.ts';
 
@@ -97,6 +99,24 @@ describe.each(['browser', 'process'] as const)('a %s', (platform) => {
     expect(await tabs.outcome(failure)).toMatchObject({ code: 'REMOVED', outcome: 'not-done' });
     expect(await rejoin(ann)).toEqual(['shared', 'saved', 'back']);
     expect(await eve.database.groups()).toHaveLength(1);
+  });
+
+  test.each([false, true])('P44 that rejoins loses its kept changes only if it was removed (%s)', async (isRemoved) => {
+    const { tabs, ann, ben, eve, leave, stopped, rejoin } = await lateJoiner({ platform, Database: KeptDatabase });
+    const { id, me } = eve.group;
+    await keptTableOf(eve.database)?.write([{ group: id, put: { id: 'row', time: 0 } }]);
+    await leave(eve);
+    if (isRemoved) await tabs.outcome(ann.group.users.remove(me?.id ?? expect.fail()));
+    else {
+      await leave(ann);
+      await ben.continueAlone();
+      await ben.open();
+    }
+    await eve.open();
+    await stopped();
+    expect(await hasKeptChanges(eve.database, id)).toBe(true);
+    await rejoin(isRemoved ? ann : ben);
+    expect(await hasKeptChanges(eve.database, id)).toBe(!isRemoved);
   });
 
   test('P44 whose removal a recovery has lost keeps its saved commands, but not its outbox', async () => {

@@ -12,6 +12,8 @@ export interface WorldOptions {
   readonly seed?: number;
   /** The tabs of a browser share their database. A process does not. */
   readonly platform?: 'browser' | 'process';
+  /** The class of each page's database. */
+  readonly Database?: typeof MemoryDatabase;
   readonly machine?: MachineDefinition<string[], string, number>;
   readonly options?: OpeningOptions<unknown>;
 }
@@ -53,7 +55,7 @@ export class User {
     const world = this.#world;
     const { tabs, options } = world;
     this.leave();
-    const database = new MemoryDatabase(this.#identity, this.disk);
+    const database = new world.Database(this.#identity, this.disk);
     this.#browser = world.platform === 'browser' ? new TestBrowser(tabs, world.pages++) : null;
     const host = this.#browser?.openOn(database) ?? tabs.hostOn(database, database.host, {});
     const opening = world.invite
@@ -69,7 +71,7 @@ export class User {
   /** Opens a further tab beside the current page. */
   openTab(number: number): Promise<List> {
     const { tabs, machine, invite, options } = this.#world;
-    const database = new MemoryDatabase(this.#identity, this.disk);
+    const database = new this.#world.Database(this.#identity, this.disk);
     return tabs.outcome(
       (this.#browser ?? expect.fail()).openOn(database, number).join(machine, this.link ?? invite, options),
     );
@@ -110,12 +112,20 @@ export class SplitWorld {
   readonly platform: 'browser' | 'process';
   readonly machine: MachineDefinition<string[], string, number>;
   readonly options: OpeningOptions<unknown>;
+  readonly Database: typeof MemoryDatabase;
   invite = '';
   pages = 0;
 
-  constructor({ seed = 1, platform = 'browser', machine = list, options }: WorldOptions = {}) {
+  constructor({
+    seed = 1,
+    platform = 'browser',
+    machine = list,
+    options,
+    Database = MemoryDatabase,
+  }: WorldOptions = {}) {
     this.tabs = new Tabs(seed);
     this.platform = platform;
+    this.Database = Database;
     this.machine = machine;
     this.options = { outbox: true, ...options };
   }
