@@ -205,7 +205,7 @@ for (const engine of ['Chromium', 'Firefox'] as const) {
       site.layout = { base: '/boards/', assetsDir: 'static/built' };
       await site.deploy('first');
       const tab = await open();
-      await tab.evaluate(async () => void (await navigator.serviceWorker.ready));
+      await tab.evaluate(async () => (await navigator.serviceWorker.ready).scope);
       await site.deploy('second');
       await expectBuild(await open(), 'second');
       site.fail(everything, disconnect);

@@ -70,7 +70,7 @@ test('a project of f9bebdbc moves over, and loses no unsaved work @long', async 
     await ben.getByLabel('New card in Doing').fill('Half typed');
     await expectUnsavedWork(ben);
     await expect(libraryView).toHaveCount(0);
-    await ben.evaluate(async () => void (await navigator.serviceWorker.ready));
+    await ben.evaluate(async () => (await navigator.serviceWorker.ready).scope);
   });
 
   await test.step('after the steps', async () => {
