@@ -81,7 +81,7 @@ export class SyncControls {
     this.#currentStore().submit?.(command, options) ?? notOpen();
 
   readonly show: AnyResult['show'] = (element) => {
-    if (this.#view !== undefined && element === this.#view.root) return;
+    if (element === this.#view?.root) return;
     this.#view?.remove();
     this.#view = element === null ? undefined : new StatusView(element);
     this.#view?.render(this.#currentStore().getSnapshot());

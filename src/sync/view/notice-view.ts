@@ -8,14 +8,14 @@ import { element, KeyedViews, setAttribute, withChildren, withText } from './ele
 const ownWords = { dir: 'auto', translate: 'no' };
 
 class ChoiceView {
-  readonly #label = element('span', ownWords);
+  readonly #label = element('b', ownWords);
   readonly #doubt = element('small');
   readonly #root: Element;
 
   constructor({ id, doubt }: NoticeChoice) {
     const box = element('input', { type: 'checkbox', value: id });
     box.checked = doubt === undefined;
-    this.#root = element('div', {}, element('label', {}, box, ' ', this.#label, ' ', this.#doubt));
+    this.#root = element('p', {}, element('label', {}, box, ' ', this.#label, ' ', this.#doubt));
   }
 
   render({ label, doubt = '' }: NoticeChoice): Element {
