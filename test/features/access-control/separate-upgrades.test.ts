@@ -1,5 +1,6 @@
 /** P14, P15: both sides of a forced recovery enable access control before they meet, so neither admits the other. */
 import { expect, test } from 'vitest';
+import { trackSync } from '../../../src/sync/track-sync.ts';
 import type { RaftError } from '../../../src/errors.ts';
 import { forceNewGeneration } from '../../../src/features/recovery/new-generation.ts';
 import { randomBytes } from '../../../src/identity/crypto.ts';
@@ -101,6 +102,16 @@ test('P14 an old voter that knows of the recovery does not refuse an invite of t
   await browsers.until(() => isRunning(newcomer) || stopReasonOf(newcomer) !== null, 'the decision');
   expect(stopReasonOf(newcomer)).toBeNull();
   expect(textsOf(newcomer)).not.toContain('still alone');
+});
+
+test('the sync status of the old voter offers to dismiss its problem', async () => {
+  const { browsers, join } = await split();
+  await join(recoverer);
+  const sync = trackSync(await join(oldVoter));
+  await browsers.until(() => sync.getSnapshot().notices[0]?.text.includes('separate version') === true, 'the problem');
+  expect(sync.getSnapshot()).toMatchObject({ state: 'problem', notices: [{ actions: [{ label: 'Dismiss' }] }] });
+  await sync.getSnapshot().notices[0]?.actions[0]?.run();
+  expect(sync.getSnapshot().notices[0]?.text).not.toContain('separate version');
 });
 
 test('P14 the old voter has a problem while the other side is online, until it is dismissed', async () => {

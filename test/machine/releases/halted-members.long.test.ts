@@ -1,5 +1,6 @@
 /** Groups in which some tabs have missed an upgrade, through the public API and in virtual time. */
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { trackSync } from '../../../src/sync/track-sync.ts';
 import type { GroupStatus } from '../../../src/group/status.ts';
 import { openCluster, type VirtualCluster, type VirtualMember } from '../../../toolkit/testing/index.ts';
 import { someOf } from '../../cases.ts';
@@ -156,6 +157,17 @@ describe('after a rollback of all voters', () => {
     await unlink(cluster, di, leader);
     await di.reopen();
     expect(await di.propose('x', patiently)).toBe('a:x');
+  });
+
+  test('the sync status offers a recovery under a halted leader', async () => {
+    const { cluster, di } = await rollBack({ guest: true });
+    await di.reopen();
+    const sync = trackSync(di.group);
+    await cluster.advance(10_000);
+    const [action = expect.fail()] = sync.getSnapshot().notices[0]?.actions ?? [];
+    expect(action.label).toBe('Continue without them');
+    expect(await cluster.wait(action.run())).toBeUndefined();
+    expect(di.group.status().stopped?.code).toBe('RECOVERED');
   });
 
   test('C31 the halted leader can force a recovery', async () => {

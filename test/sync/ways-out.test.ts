@@ -1,0 +1,149 @@
+/** The problems that a tracker reports, and the steps that it offers against them. */
+import { expect, test, vi } from 'vitest';
+import { makeServerKey } from '../../src/features/server-client/server-public-key.ts';
+import { signalingOf } from '../../src/identity/invite.ts';
+import { defineMachine } from '../../src/machine/reducer.ts';
+import { statelessMachine } from '../../src/machine/stateless-machine.ts';
+import { trackSync } from '../../src/sync/track-sync.ts';
+import { splitInTwo, SplitWorld } from '../features/recovery/split-world.ts';
+import { TestBrowser } from '../host/browser.ts';
+import { list, Tabs } from '../host/tabs.ts';
+import { collectWarnings } from '../warnings.ts';
+import { TrackedView } from './tracked-view.ts';
+import { VirtualPages } from './virtual-page.ts';
+
+const rules = {
+  name: 'list',
+  initial: [] as string[],
+  apply: (state: string[], item: string) => ({ state: [...state, item], result: 0 }),
+};
+
+test('continues without a browser that does not return, with the pending change', async () => {
+  const world = new SplitWorld();
+  const [, ann = expect.fail()] = await world.meet(['ann']);
+  const view = new TrackedView(world.tabs, await ann.open());
+  view.sync.submit('mine');
+  await view.shows('Continue without them');
+  const action = { tone: 'danger', confirm: { label: 'Continue, and accept the loss' } };
+  expect(view.sync.getSnapshot()).toMatchObject({ state: 'problem', notices: [{ actions: [action] }] });
+  expect(await view.press('Continue without them')).toBeUndefined();
+  expect([view.state, view.reopenings]).toEqual(['blocked', 1]);
+  await new TrackedView(world.tabs, await ann.open()).shows('All changes are saved');
+  expect(ann.group.state).toEqual(['shared', 'mine']);
+});
+
+test.each(['owner', 'editor', 'reader'] as const)(
+  'with roles, only an owner is offered a recovery: %s',
+  async (role) => {
+    const world = new SplitWorld({ machine: defineMachine({ ...rules, may: 'editor' }) });
+    const [, ann = expect.fail()] = await world.meet(
+      ['ann'],
+      async ([creator = expect.fail(), user = expect.fail()]) => {
+        await world.tabs.outcome(creator.group.users.setRole(user.group.me?.id ?? expect.fail(), role));
+        await world.tabs.pass(2000);
+      },
+    );
+    const view = new TrackedView(world.tabs, await ann.open());
+    await view.shows(role === 'owner' ? 'Continue without' : 'ask an owner');
+    expect(view.buttons).toHaveLength(role === 'owner' ? 1 : 0);
+  },
+);
+
+test('a split is a problem on both sides, until one dismisses it and the other joins', async () => {
+  const { tabs, survivor, other } = await splitInTwo();
+  const staying = new TrackedView(tabs, survivor.group);
+  const joining = new TrackedView(tabs, other.group);
+  await tabs.pass(1000);
+  expect(new Set([...staying.states, ...joining.states])).toEqual(new Set(['problem']));
+  expect([staying.buttons, joining.buttons]).toEqual([['Dismiss'], ['Join the shared list']]);
+  await staying.press('Dismiss');
+  await staying.shows('All changes are saved');
+  await joining.press('Join the shared list');
+  expect(joining.reopenings).toBe(1);
+  const joined = new TrackedView(tabs, await other.open());
+  await joined.shows('Add to the list');
+  expect(joined.choices).toMatchObject([{ label: other.name }]);
+  expect(joined.states).not.toContain('saved');
+});
+
+test('a replay that differs is a problem in every tab, also in one that opens later', async () => {
+  collectWarnings();
+  const tabs = new Tabs();
+  const browser = new TestBrowser(tabs, 0);
+  browser.database.durability = 'strict';
+  const first = await tabs.opened(browser.open(0).create(list, null));
+  await tabs.outcome(first.propose('milk'));
+  await tabs.pass(5000);
+  first.close();
+  const edited = defineMachine({ ...rules, apply: (state, item: string) => rules.apply(state, item.toUpperCase()) });
+  const pages = new VirtualPages();
+  await tabs.pass(100);
+  for (const tab of [1, 2]) {
+    const view = new TrackedView(tabs, await tabs.outcome(browser.open(tab).join(edited, first.invite)), {}, pages);
+    await view.shows('differs from what was saved');
+    await tabs.pass(1000);
+    expect(view.state).toBe('problem');
+    expect(view.states).not.toContain('saved');
+  }
+});
+
+test("counts an edited field and another tab's change as unsaved", async () => {
+  const world = new SplitWorld();
+  const [creator = expect.fail(), ann = expect.fail()] = await world.meet(['ann']);
+  const view = new TrackedView(world.tabs, await ann.open());
+  new TrackedView(world.tabs, await ann.openTab(1)).sync.submit('there');
+  await view.shows('1 unsaved change in another tab');
+  await creator.open();
+  await view.shows('All changes are saved');
+  view.page.setEditedFields(1);
+  expect([view.state, view.text]).toEqual(['unsaved', 'You have unsaved text in a field']);
+});
+
+/** Returns a group whose leader was a server, which now refuses it. */
+async function refusedByServer(code: string, message: string) {
+  collectWarnings();
+  const tabs = new Tabs();
+  const fetch = (): Promise<Response> => Promise.resolve(Response.json({ code, message }, { status: 503 }));
+  const host = new TestBrowser(tabs, 0).open(0, { fetch });
+  const address = signalingOf(`ws://127.0.0.1/sync#${(await makeServerKey()).publicKey}`);
+  const group = await tabs.opened(host.create(list, address, { autopilot: false, outbox: true }));
+  const server = await tabs.opened(new TestBrowser(tabs, 1).open(0, { fetch }).join(statelessMachine, group.invite));
+  await tabs.until(() => group.members.list.length === 2, 'the server to join');
+  await tabs.outcome(group.members.promote(server.memberId));
+  await tabs.outcome(group.members.transferLeadership(server.memberId));
+  for (const each of [group, server]) each.close();
+  return { tabs, group: await tabs.outcome(host.join(list, group.invite, { autopilot: false, outbox: true })) };
+}
+
+test('continues from this browser after the server has lost the group', async () => {
+  const { tabs, group } = await refusedByServer(
+    'recovering',
+    'it has lost its data or was replaced, and the group needs a recovery',
+  );
+  const view = new TrackedView(tabs, group, { copy: String });
+  await view.shows('Continue from this browser');
+  expect(view.buttons).toHaveLength(1);
+  await view.press('Continue from this browser');
+  expect([group.status().stopped?.code, view.reopenings]).toEqual(['RECOVERED', 1]);
+});
+
+test('copies a deleted group with its pending changes, and reports a failure to do so', async () => {
+  const { tabs, group } = await refusedByServer('deleted', 'its operator has deleted the group');
+  const copy = vi.fn<(state: string[]) => Promise<string>>().mockRejectedValueOnce(new Error()).mockResolvedValue('id');
+  const view = new TrackedView(tabs, group, { copy });
+  view.sync.submit('pending');
+  await view.shows('Copy to a new list');
+  expect(view.buttons).toHaveLength(1);
+  expect(await view.press('Copy to a new list')).toBe('Something went wrong on this page.');
+  expect(await view.press('Copy to a new list')).toBeUndefined();
+  expect(copy).toHaveBeenLastCalledWith(['pending']);
+});
+
+test('a translation that throws is reported, and falls back to English', async () => {
+  const tabs = new Tabs();
+  const errors = tabs.catchErrors();
+  const group = await tabs.opened(tabs.open(0).create(list, null));
+  const sync = trackSync(group, { texts: { status: () => expect.fail('broken') } });
+  await tabs.until(() => sync.getSnapshot().notices[0]?.text === 'All changes are saved', 'the status');
+  expect(String(errors[0])).toContain('broken');
+});
