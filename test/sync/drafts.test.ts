@@ -1,0 +1,124 @@
+/** Drafts across crashes, tabs, refusals, erasures and storage that fails. */
+import { beforeEach, expect, test, vi } from 'vitest';
+import { MemoryDatabase } from '../../src/storage/memory.ts';
+import { textsOf } from '../../src/sync/texts.ts';
+import type { Draft } from '../../src/sync/types.ts';
+import { hostId, keys } from '../host/tabs.ts';
+import { NoteBrowser, type NoteTab } from './note-browser.ts';
+
+let browser: NoteBrowser;
+beforeEach(() => {
+  browser = new NoteBrowser();
+});
+
+const title = ({ sync }: NoteTab): Draft => sync.draft('title');
+const noticesOf = ({ sync }: NoteTab): unknown => sync.getSnapshot().notices.slice(1);
+const settle = (): Promise<void> => browser.tabs.pass(3000);
+
+test('a draft survives a crash, and stays stored until its command is', async () => {
+  const first = await browser.open();
+  title(first).type('Trip');
+  expect(first.sync.getSnapshot().state).toBe('unsaved');
+  first.crash();
+  const second = await browser.open();
+  title(second).save();
+  expect(title(second).getSnapshot()).toBeUndefined();
+  expect(browser.storedDrafts()).toEqual(['Trip']);
+  await settle();
+  expect(second.group.state).toEqual({ title: 'Trip' });
+  expect(browser.storedDrafts()).toEqual([]);
+  expect(second.sync.getSnapshot().state).toBe('saved');
+});
+
+test('one tab shows a draft, and another takes it over once its own field is vacant', async () => {
+  const first = await browser.open();
+  title(first).type('First');
+  const second = await browser.open();
+  expect(title(second).getSnapshot()).toBeUndefined();
+  title(second).type('Second');
+  first.page.emit({ kind: 'suspend' });
+  second.page.emit({ kind: 'focus' });
+  await settle();
+  expect(title(second).getSnapshot()).toBe('Second');
+  title(second).discard();
+  await settle();
+  first.page.emit({ kind: 'resume' });
+  await settle();
+  expect([first, second].map((tab) => title(tab).getSnapshot())).toEqual([undefined, 'First']);
+});
+
+test('restores a draft of the 0.8.0 starter, but no saved or damaged one', async () => {
+  const tab = await browser.open();
+  await browser.tabs.outcome(tab.group.propose(['title', 'Saved']));
+  const board = tab.group.id;
+  browser.pages.stored.set(`draft ${board} damaged`, 'null');
+  for (const id of ['Saved', 'Unsaved']) {
+    browser.pages.stored.set(`draft ${board} ${id}`, JSON.stringify({ id, board, field: 'title', text: id, was: '' }));
+  }
+  tab.page.emit({ kind: 'focus' });
+  await settle();
+  expect(title(tab).getSnapshot()).toBe('Unsaved');
+  expect(browser.pages.stored.has(`draft ${board} Saved`)).toBe(false);
+});
+
+test('a refused draft stays in its field, unless that has changed meanwhile', async () => {
+  const tab = await browser.open();
+  title(tab).type('Too long');
+  title(tab).save();
+  expect(title(tab).getSnapshot()).toBe('Too long');
+  expect(noticesOf(tab)).toMatchObject([{ kind: 'error' }]);
+  tab.sync.submit(['title', 'Other']);
+  title(tab).save();
+  await settle();
+  expect(noticesOf(tab)).toMatchObject([{ kind: 'refused', quote: 'Too long' }]);
+  expect(browser.storedDrafts()).toEqual([]);
+});
+
+test.each([[['title', 'Half'] as const], [null]])(
+  'lists the draft of a removed item unsent, with the command %j',
+  async (command) => {
+    const tab = await browser.open(undefined, {
+      drafts: { command: () => command, value: (field, state) => state[field] },
+    });
+    title(tab).type('Half');
+    tab.sync.submit(['title', null]);
+    await settle();
+    expect(tab.group.state).toEqual({});
+    expect(noticesOf(tab)).toMatchObject([{ kind: 'refused', quote: 'Half' }]);
+    expect(browser.storedDrafts()).toEqual([]);
+  },
+);
+
+test.each(['full', 'custom'])('with %s storage, a draft stays in memory while the group is reopened', async (kind) => {
+  if (kind === 'full') browser.pages.isStorageFull = true;
+  else browser.database = new MemoryDatabase({ host: hostId(0), keys });
+  const tab = await browser.open();
+  title(tab).type('Half');
+  tab.group.close();
+  await settle();
+  title(tab).type('Half a thought');
+  title(tab).save();
+  expect(noticesOf(tab)).toMatchObject([{ kind: 'unstored', quote: 'Half a thought' }]);
+  expect(title(await browser.open(tab.page)).getSnapshot()).toBe('Half a thought');
+  expect([...browser.pages.stored, ...tab.page.session]).toEqual([]);
+});
+
+test('an erasure deletes the earlier drafts from the disk, but leaves typed text in its field', async () => {
+  const closed = await browser.open();
+  title(closed).type('Restored');
+  closed.crash();
+  const restoring = await browser.open();
+  const typing = await browser.open();
+  title(typing).type('Typed');
+  await browser.tabs.outcome(restoring.group.propose(['other', 'Note']));
+  await settle();
+  restoring.sync.draft('other').type('Later');
+  // Only a backend can erase, so the last entry stands in for its command.
+  const { index } = await browser.tabs.outcome(restoring.group.read());
+  vi.spyOn(restoring.group.control.replica().member.components.machine, 'erasedAt', 'get').mockReturnValue(index);
+  restoring.page.emit({ kind: 'fields' });
+  await settle();
+  expect(browser.storedDrafts()).toEqual(['Later']);
+  expect([restoring, typing].map((tab) => title(tab).getSnapshot())).toEqual([undefined, 'Typed']);
+  expect(noticesOf(restoring)).toMatchObject([{ text: textsOf({}).erased }]);
+});
