@@ -74,6 +74,7 @@ const serverRuntimes = ['node', 'edge'];
 
 /** Contracts and pure helpers: what the layers above may know of storage and transport. Hosts choose the concrete adapters. */
 const contracts = [
+  'storage/kept-table',
   'storage/storage',
   'transport/transport',
   'transport/messages',
