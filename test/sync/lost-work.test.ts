@@ -187,3 +187,19 @@ test('a failure to list the copies is shown instead of "saved", and the read is 
   expect(view.state).toBe('unsaved');
   await view.shows('All changes are saved');
 });
+
+test('does not say saved while a replaced log awaits its comparison', async () => {
+  const world = new SplitWorld();
+  const ann = await world.user('ann');
+  const group = await ann.open();
+  const { groups } = ann.disk;
+  const record = groups.get(group.id) ?? expect.fail();
+  const copy = 'c'.repeat(22) as typeof group.id;
+  groups.set(copy, { ...record, group: copy, origin: { group: group.id, serverKey: null } });
+  groups.set(group.id, { ...record, retainedLogs: [{ group: copy, applied: 0, commit: 0, sessions: [] }] });
+  const view = new TrackedView(world.tabs, group);
+  await world.tabs.pass(2000);
+  expect(view.states).not.toContain('saved');
+  groups.delete(copy);
+  await view.shows('All changes are saved');
+});

@@ -147,3 +147,25 @@ test('a translation that throws is reported, and falls back to English', async (
   await tabs.until(() => sync.getSnapshot().notices[0]?.text === 'All changes are saved', 'the status');
   expect(String(errors[0])).toContain('broken');
 });
+
+test("warns from 80 % of the server's limit, also while changes never pause", async () => {
+  const tabs = new Tabs();
+  const fetch = (): Promise<Response> => Promise.resolve(new Response(null, { status: 204 }));
+  const address = signalingOf(`ws://127.0.0.1/sync#${(await makeServerKey()).publicKey}`);
+  const group = await tabs.opened(new TestBrowser(tabs, 0).open(0, { fetch }).create(list, address));
+  // The simulated signaling server announces no limit.
+  const measure = group.size.bind(group);
+  const size = vi.spyOn(group, 'size').mockImplementation(() => ({ ...measure(), maxBytes: 10_000 }));
+  const view = new TrackedView(tabs, group);
+  view.sync.submit('x'.repeat(7500));
+  await tabs.pass(1000);
+  expect(view.text).not.toContain('full');
+  view.sync.submit('x'.repeat(600));
+  size.mockClear();
+  const stop = tabs.clock.every(300, () => view.sync.submit('x'));
+  await view.shows('% full');
+  expect(size).toHaveBeenCalledOnce();
+  stop();
+  view.sync.submit('x'.repeat(3000));
+  await view.shows('This list is full');
+});
