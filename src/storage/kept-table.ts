@@ -25,6 +25,11 @@ export interface KeptRow {
   /** The command with its version, as in the outbox. */
   readonly payload?: Uint8Array | undefined;
   readonly error?: Pick<RaftError, 'code' | 'message' | 'userMessage' | 'outcome'>;
+  /**
+   * The code that may let this change wait for its upgrade, like `KeptReview.awaits`. The tab whose command has failed
+   * sets it before the row is written, because that tab can end before the review.
+   */
+  mayAwait?: string | number;
   /** Absent until the application has been asked. */
   readonly review?: KeptReview;
 }

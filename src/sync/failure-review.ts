@@ -10,9 +10,9 @@ import type { ProposalHandle } from '../member/commands/proposal.ts';
 import type { KeptRow } from '../storage/kept-table.ts';
 import type { SyncContext } from './context.ts';
 import type { KeptList } from './kept-list.ts';
-import { asFailed, commandOf, describeRow, errorOf, needsUpgrade, waitingReview } from './kept-rows.ts';
+import { asFailed, commandOf, describeRow, errorOf, needsUpgrade, ownRules, waitingReview } from './kept-rows.ts';
 
-/** How long a row is left to the tab whose command has failed. Only that tab knows whether it may wait. */
+/** How long a row is left to the tab whose command has failed. Only that tab has the original error. */
 const ownTabFirstMs = 1000;
 
 interface OwnFailure extends Failure {
@@ -62,6 +62,7 @@ export class FailureReview {
     const { proposal, error, row } = failure;
     const running = replica().member.components.machine.version ?? machine.version;
     const own: OwnFailure = { ...failure, wasBehind: running < machine.version, isStored: false };
+    if (own.wasBehind && this.#maySendLater(proposal)) row.mayAwait = ownRules(this.#context);
     this.#own.set(row.id, own);
     this.#context.changed();
 
@@ -148,10 +149,11 @@ export class FailureReview {
 
   #judge(row: KeptRow, own: OwnFailure | undefined): KeptRow | null {
     const context = this.#context;
-    if (own === undefined) return asFailed(context, row, errorOf(row));
-    const readable = this.#maySendLater(own.proposal) ? commandOf(context, row) : null;
-    const waits = readable !== null && needsUpgrade(context, readable.command, own.error, own.wasBehind);
-    if (!waits) return asFailed(context, row, own.error);
+    const error = own?.error ?? errorOf(row);
+    const mayWait = own ? this.#maySendLater(own.proposal) : row.mayAwait === ownRules(context);
+    const readable = mayWait ? commandOf(context, row) : null;
+    const waits = readable !== null && needsUpgrade(context, readable.command, error, own?.wasBehind ?? true);
+    if (!waits) return asFailed(context, row, error);
     const index = row.index ?? context.host.appliedIndex();
     return { ...row, index, review: waitingReview(context, describeRow(context, row)) };
   }

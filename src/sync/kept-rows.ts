@@ -76,7 +76,7 @@ export function newRow({ environment, host }: SyncContext, id: string, review: K
   return { id, time: environment.clock.wallTime(), index: host.appliedIndex(), review };
 }
 
-function ownRules({ group }: SyncContext): string | number {
+export function ownRules({ group }: SyncContext): string | number {
   const { fingerprint, version } = group.control.machine;
   return fingerprint ?? version;
 }

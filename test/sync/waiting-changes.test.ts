@@ -28,6 +28,20 @@ describe('a change that needs the new rules', () => {
     expect(names()).toEqual(['Ann', 'dog 2', 'dog 1', 'robot']);
   });
 
+  test('still waits if its tab ends between the refusal and the review', async () => {
+    world.diskMs = 200;
+    const first = await world.open({ rules });
+    first.sync.submit('robot');
+    first.group.propose('robot, told').catch(() => undefined);
+    while ((await world.storedRows()).length < 2) await world.time.pass(50);
+    expect((await world.storedRows()).map(({ review }) => review)).toEqual([undefined, undefined]);
+    const tab = await world.reload(first, { rules });
+    await world.untilListed(tab, 'robot', 'robot, told');
+    expect(listed(tab)).toMatchObject([{ kind: 'waiting' }, { kind: 'refused' }]);
+    await world.reloadOrganizer(rules);
+    await world.time.until(() => names().includes('robot'), 'the waiting change');
+  });
+
   test('is refused at once with a deadline, on another site, or if the new rules refuse it too', async () => {
     const { sync, page } = await world.open({ rules, upgrade: false });
     expect(sync.submit('dog', { expiresInMs: 1000 }).error?.code).toBe('REJECTED');
