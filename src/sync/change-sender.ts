@@ -75,11 +75,13 @@ export class ChangeSender {
     const error = this.#failureOf(proposed);
     // The driver has not run yet, so the command reaches neither the disk nor a peer.
     withdrawal.abort();
-    const waits = expiresInMs === Infinity && needsUpgrade(context, command, error);
+    // A reload would erase the form, so a page that an upgrade has halted leaves the change to its successor.
+    const isLeft = error.code === 'UPGRADE_REQUIRED' && context.host.table !== undefined;
+    const waits = expiresInMs === Infinity && (isLeft || needsUpgrade(context, command, error));
     const payload = waits ? payloadOf(context, command) : undefined;
     if (payload === undefined) return { error, stored: Promise.resolve(false) };
     const row = newRow(context, this.#list.newId(), waitingReview(context, describeCommand(context, command)));
-    return { stored: this.#list.put([{ ...row, payload }]) };
+    return { stored: this.#list.put([{ ...row, payload, ...(isLeft && { error: storedError(error) }) }]) };
   }
 
   /**

@@ -85,9 +85,13 @@ export function waitingReview(context: SyncContext, text: string | undefined): K
   return { fate: 'waiting', text, awaits: ownRules(context) };
 }
 
-/** Whether this code sends a row unasked. A command of other rules may mean something else here, so its user decides. */
-export function awaitsOwnRules(context: SyncContext, { review, payload }: KeptRow): boolean {
-  return review?.fate === 'waiting' && review.awaits === ownRules(context) && payload !== undefined;
+/**
+ * Whether this code sends a row unasked. A command that has awaited other rules may mean something else here, so its
+ * user decides. That of a halted page awaits any code that runs, and is converted like a command in an outbox.
+ */
+export function awaitsOwnRules(context: SyncContext, { review, payload, error }: KeptRow): boolean {
+  if (review?.fate !== 'waiting' || payload === undefined) return false;
+  return review.awaits === ownRules(context) || error?.code === 'UPGRADE_REQUIRED';
 }
 
 /**

@@ -94,11 +94,19 @@ class Tracker implements StatusSource {
 
   compute(): SyncStatus {
     const error = this.#blockingError;
-    if (error !== null) return this.#updates.blockedBy(error);
+    if (error !== null) return this.#blockedBy(error);
     const { state, text } = this.#summary();
     const line = { id: 'status', kind: 'status', text, actions: waysOut(this.#context, this.#updates) };
     const parts = [this.#upgrading, this.#updates, this.#size, this.#lost, this.#changes];
     return { state, notices: [line, ...parts.flatMap((part) => part.notices())], labels: this.#context.texts.labels };
+  }
+
+  /** An outdated page still accepts changes, so it shows that they wait. */
+  #blockedBy(error: RaftError): SyncStatus {
+    const status = this.#updates.blockedBy(error);
+    if (error.code !== 'UPGRADE_REQUIRED') return status;
+    const waiting = this.#changes.notices().filter(({ kind }) => kind === 'waiting');
+    return { ...status, notices: [...status.notices, ...waiting] };
   }
 
   get #blockingError(): RaftError | null {
