@@ -280,9 +280,13 @@ const tabValidators: Validators<TabOptions> = {
   transport: validateTransport,
 };
 const openValidators = { ...tabValidators, ...groupValidators };
-const validateCreateOptions = callOptions<CreateOptions<unknown, unknown, unknown>>(openValidators, 'machine');
-const validateJoinOptions = callOptions<JoinOptions<unknown, unknown, unknown>>(
-  { ...tabValidators, ...inviteValidators },
+const validateCreateOptions = /* @__PURE__ */ callOptions<CreateOptions<unknown, unknown, unknown>>(
+  openValidators,
+  'machine',
+);
+const joinValidators = { ...tabValidators, ...inviteValidators };
+const validateJoinOptions = /* @__PURE__ */ callOptions<JoinOptions<unknown, unknown, unknown>>(
+  joinValidators,
   'machine',
 );
 // The validators of the less common calls are created inside them, so that bundlers can drop them with the call.

@@ -29,7 +29,7 @@ export interface StoredReport extends StoreReport {
   readonly database: string;
 }
 
-const aName = text(1000);
+const aName = /* @__PURE__ */ text(1000);
 
 /** Options of the storage inspection functions. */
 type Options = Pick<CallOptions, 'signal'>;
