@@ -88,7 +88,7 @@ export async function bundleLibrary(): Promise<void> {
     transform: { target: 'es2022' },
     output: {
       dir: at(libraryFolder),
-      chunkFileNames: 'chunks/[name]-[hash].js',
+      chunkFileNames: 'chunks/[name].js',
       codeSplitting: { groups },
       minifyInternalExports: false,
       postFooter: notice,
