@@ -7,9 +7,9 @@ import type { PageDownload, PageName } from './measure.ts';
 type Figures = Pick<PageDownload, 'requests' | 'kB' | 'rounds'>;
 
 export const documentedPages: Readonly<Record<PageName, Figures>> = {
-  'peer-to-peer': { requests: 5, kB: 232, rounds: 2 },
-  accounts: { requests: 8, kB: 286, rounds: 2 },
+  'peer-to-peer': { requests: 4, kB: 236, rounds: 2 },
+  accounts: { requests: 8, kB: 291, rounds: 2 },
 };
 
 /** `dist/flotilla.js`, after gzip. */
-export const documentedSingleFileKb = 326;
+export const documentedSingleFileKb = 354;
