@@ -71,16 +71,16 @@ async function setUp({ isShared = true, wasTracked = true } = {}) {
     open,
     addRow: () => database.kept.write([{ group: id, put: { id: 'row', time: 0 } }]),
     /** Returns the command of each row, or else its id. */
-    async kept() {
+    kept: async () => {
       const { rows } = await database.kept.read(id);
       return rows.map((row) => (row.payload ? decodeCommand(machine, row.payload)?.command : row.id));
     },
     drained: () => tabs.until(async () => (await database.waiting(id, id)) === 0, 'empty outboxes', 20),
-    async goOffline() {
+    goOffline: async () => {
       voter.close();
       await tabs.pass(1000);
     },
-    async goOnline() {
+    goOnline: async () => {
       voter = tabs.open(0);
       await tabs.opened(voter.join(machine, invite, options));
     },

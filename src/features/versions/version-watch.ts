@@ -74,9 +74,9 @@ export class VersionWatch implements GroupFeature {
 
   #warnIfUpgradable(): void {
     const { group, replicas, proposals } = this.#context;
-    const { pendingUpgrade } = this.versions;
+    const pending = this.versions.pendingUpgrade;
     this.#cancelWarning = null;
-    if (pendingUpgrade?.owners !== null || pendingUpgrade.voters.length > 0) return;
+    if (pending?.owners !== null || pending.voters.length > 0) return;
     if (replicas.visible.isReadOnly || group.control.proposing.isUpgradeRequested) return;
     proposals.keeper.warn('the group runs an older machine version: call group.upgrade()');
   }

@@ -169,7 +169,7 @@ export class OutboxSync<Result> {
     const areNew = progress.sendableTo === assignedTo && outbox.isQueued(first);
     if (!areNew && !outbox.mayWrite) return;
     const end = unassigned.findIndex(
-      ({ outboxNumber, outboxState, take }) => outboxNumber === null || (take !== undefined && outboxState !== 'kept'),
+      ({ outboxNumber, outboxState, take }) => outboxNumber === null || (take && outboxState !== 'kept'),
     );
     if (end === 0) return;
     const count = end === -1 ? unassigned.length : end;

@@ -136,7 +136,7 @@ export class Proposal<Result> implements RestoredProposal<Result>, ProposalTimes
   /** Whether a copy was sent in a separate session, so that the command may take effect without a sequence number. */
   isSentAhead = false;
   /** The write that takes the kept row which this command retries. */
-  take: KeptWrite | undefined;
+  declare take: KeptWrite | undefined;
   held: HeldOutcome<Result> | undefined;
   proposedAt: number | null = null;
   sentAt: number | null = null;

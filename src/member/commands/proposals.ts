@@ -78,7 +78,7 @@ export class Proposals<Result> {
   #list: readonly RestoredProposal<Result>[] = [];
   #listedAt = -1;
   #heldBytes = 0;
-  keeper: ProposalKeeper | undefined;
+  declare keeper: ProposalKeeper | undefined;
   meter: ProposalMeter | null = null;
   /** The fingerprint of this code, which new sessions carry for their upgrades (C20). */
   fingerprint: string | undefined;
