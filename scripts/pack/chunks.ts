@@ -56,13 +56,14 @@ function upFront(graph: PluginContext): Modules {
 /**
  * Divides the modules that a page loads up front, so that other entries import only their part. A module belongs to the
  * first chunk with an entry that imports it. A chunk therefore imports only earlier ones, and there are no cycles.
- * The bindings have no part, because `useSyncStatus` imports from every chunk.
  */
 const entriesOfChunks: Readonly<Record<string, readonly string[]>> = {
   common: ['src/machines/index.ts'],
+  // `useSyncStatus` imports much more than the machines do. In `common`, that would become a request of its own.
+  bindings: ['src/react/index.ts', 'src/svelte/index.ts', 'src/vue/index.ts'],
   raft: ['src/core/index.ts'],
   // The links load lazily and import `device.ts`. In the last chunk, it would make that chunk a request of its own.
-  base: ['src/node/index.ts', 'src/server/edge/index.ts', 'src/browser/device.ts'],
+  base: ['src/node/index.ts', 'src/server/edge/index.ts', 'src/transport/device.ts'],
 };
 
 /** The chunk for the remaining modules, which only pages import. */

@@ -27,7 +27,7 @@ import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/n
 import { OpenConnections } from '../transport/network/open-connections.ts';
 import { serveCommitRequests } from './commit-requests.ts';
 import { customDatabaseLock, sharedDatabase } from './database-names.ts';
-import { isMobileDevice } from './device.ts';
+import { isMobileDevice } from '../transport/device.ts';
 import { PageDatabase } from './page-database.ts';
 import { watchNetwork } from './page-network.ts';
 import { probeWebRtc } from './probe-webrtc.ts';

@@ -15,7 +15,7 @@ import { watchTurn } from '../transport/webrtc/watch-turn.ts';
 import type { WebRtcHealth } from '../transport/webrtc/webrtc-health.ts';
 import type { OpenConnections } from '../transport/network/open-connections.ts';
 import { type Connect, type ConnectionConfiguration, deferredConnect } from '../transport/network/connection.ts';
-import { isWebKit } from './device.ts';
+import { isWebKit } from '../transport/device.ts';
 import type { TestingHook } from './testing-hook.ts';
 
 export interface PageLinksInit {

@@ -8,7 +8,7 @@ import { serverKeyOf } from '../identity/invite.ts';
 import { mayBeDeleted } from '../identity/sign-out-notice.ts';
 import type { GroupId } from '../ids.ts';
 import type { GroupRecord } from '../storage/database.ts';
-import { placeOf } from '../transport/signaling/access-token.ts';
+import { rootOf } from '../transport/signaling/access-token.ts';
 import { MemoryDatabase } from '../storage/memory.ts';
 import type { GroupReplica } from './group-replica.ts';
 import type { Host } from './host.ts';
@@ -23,9 +23,6 @@ export interface SignOutTarget {
   /** The `rootOf` a relative `server`. It also covers groups that have no key yet, or a former one. */
   readonly serverRoot?: string | undefined;
 }
-
-/** Returns the part of a signaling address that all names of its server share. */
-export const rootOf = (signaling: string): string => placeOf(signaling).replace(/\/g\/[\w-]+$/, '');
 
 /** What a sign-out would lose. */
 export interface Loss {

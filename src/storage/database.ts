@@ -3,7 +3,7 @@
  * IndexedDB, on LevelDB and in memory.
  */
 import { validator, type Validator } from '../arguments.ts';
-import type { Index, NodeId, PersistentState } from '../core/types.ts';
+import type { Entry, Index, NodeId, PersistentState } from '../core/types.ts';
 import type { AccessSecret } from '../identity/derived-keys.ts';
 import type { Generation } from '../identity/group-generation.ts';
 import type { GroupKeys } from '../identity/stored-keys.ts';
@@ -17,7 +17,7 @@ import type { DatabaseUser } from './indexeddb/indexeddb-connection.ts';
 import type { KeptTable } from './kept-table.ts';
 import type { LostEntries, RetainedLog } from './retained-log.ts';
 import type { Rival } from './rival.ts';
-import type { Storage, WriteOptions } from './storage.ts';
+import { loadFrom, type Storage, type WriteOptions } from './storage.ts';
 
 /** What a host remembers about the last time it was connected to another member. */
 export interface Sighting {
@@ -222,4 +222,13 @@ export interface Database extends HostIdentity {
   ): Promise<{ state: PersistentState; read: (offset: number, length: number) => Promise<Uint8Array> } | null>;
   /** Closes the database and its stores. Once this resolves, another process or tab can open it. */
   close(): Promise<void>;
+}
+
+/** Reads a store's log, without fencing if the database can, because the application may have opened its group. */
+export async function entriesOf(database: Database, store: GroupId): Promise<readonly Entry[]> {
+  const whole = await database.wholeLog?.(store);
+  if (whole) return whole.state.entries;
+  const storage = database.storage(store);
+  const state = await loadFrom(storage).finally(() => storage.close());
+  return state?.entries ?? [];
 }

@@ -1,6 +1,5 @@
 /** Reads and deletes the copies that recoveries have left in the database of a group. See `SyncHost`. */
 import { RaftError } from '../errors.ts';
-import { entriesOf } from '../features/recovery/retained-logs.ts';
 import type { LocalGroup } from '../host/local-group.ts';
 import { unsharedLock } from '../host/platform.ts';
 import { deleteMember } from '../host/stored-member.ts';
@@ -8,7 +7,7 @@ import type { GroupId } from '../ids.ts';
 import { proposalIn } from '../machine/command-ids.ts';
 import { isCommand } from '../machine/log-command.ts';
 import { isUnapplied } from '../machine/replicated-machine.ts';
-import { type GroupRecord, storeOf } from '../storage/database.ts';
+import { entriesOf, type GroupRecord, storeOf } from '../storage/database.ts';
 import type { CopyContent, SomeGroup } from './context.ts';
 
 export async function awaitsComparison({ platform: { database }, record }: LocalGroup): Promise<boolean> {

@@ -1,8 +1,8 @@
 /** Gives a tracker what the public `Group` lacks, from the host that has opened the group. */
 import { failureSourceOf } from '../host/failure-source.ts';
 import type { LocalGroup } from '../host/local-group.ts';
-import { rootOf } from '../host/signing-out.ts';
 import { keptTableOf } from '../storage/kept-table-of.ts';
+import { rootOf } from '../transport/signaling/access-token.ts';
 import type { SomeGroup, SyncHost } from './context.ts';
 import type { SyncEnvironment } from './environment.ts';
 import { previewCommand } from './preview-command.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type DeviceScope, isMobileDevice, isWebKit } from '../../src/browser/device.ts';
+import { type DeviceScope, isMobileDevice, isWebKit } from '../../src/transport/device.ts';
 
 const mac = 'Macintosh; Intel Mac OS X 10_15_7';
 const linux = 'X11; Linux x86_64';

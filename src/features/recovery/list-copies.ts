@@ -5,8 +5,7 @@ import type { FeatureContext } from '../../host/feature-context.ts';
 import { convertPayload } from '../../machine/command-conversion.ts';
 import { proposalIn } from '../../machine/command-ids.ts';
 import { decodeCommand } from '../../machine/log-command.ts';
-import { type GroupRecord, storeOf } from '../../storage/database.ts';
-import { entriesOf } from './retained-logs.ts';
+import { entriesOf, type GroupRecord, storeOf } from '../../storage/database.ts';
 
 /** @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, or the reason why the group has stopped */
 export async function listCopies(context: FeatureContext): Promise<readonly GroupCopy<never>[]> {

@@ -11,13 +11,11 @@ import type { GroupId } from '../../ids.ts';
 import { isLogOnly } from '../../machine/log-command.ts';
 import type { LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
-import { type GroupRecord, storeOf, type Database } from '../../storage/database.ts';
-import { loadFrom } from '../../storage/storage.ts';
+import { entriesOf, type GroupRecord, storeOf, type Database } from '../../storage/database.ts';
 import { logComparison, lostEntries, lostIds } from './log-comparison.ts';
 import { replaceClonedMember } from './new-generation.ts';
 import type { LossReports } from './loss-reports.ts';
 import type { RetainedLog } from '../../storage/retained-log.ts';
-import type { Entry } from '../../core/types.ts';
 
 /** Records a log whose losses the application has yet to learn of. */
 export async function addRetainedLog(database: Database, group: GroupId, log: RetainedLog): Promise<void> {
@@ -41,15 +39,6 @@ export function settleWhenReceived({ record, platform, group, replicas }: Featur
   };
   // A storage error has the same effect.
   group.control.received.then(settle).catch(() => undefined);
-}
-
-/** Reads without fencing if the database can, because the application may have opened the retained group. */
-export async function entriesOf(database: Database, store: GroupId): Promise<readonly Entry[]> {
-  const whole = await database.wholeLog?.(store);
-  if (whole) return whole.state.entries;
-  const storage = database.storage(store);
-  const state = await loadFrom(storage).finally(() => storage.close());
-  return state?.entries ?? [];
 }
 
 /**

@@ -64,3 +64,6 @@ export function withQueryToken(address: string, token: string): string {
   url.search += `${url.search && '&'}access_token=${encodeURIComponent(token)}`;
   return url.href;
 }
+
+/** Returns the part of a signaling address that all names of its server share. */
+export const rootOf = (signaling: string): string => placeOf(signaling).replace(/\/g\/[\w-]+$/, '');
