@@ -1,4 +1,4 @@
-/** The service worker of `offline()`, on a bad network and across deployments. `board-week.spec.ts` has a real board. */
+/** The service worker of `offline()`, on a bad network and across deployments. */
 import { join } from 'node:path';
 import { openBrowser } from '../scripts/shared/chromium.ts';
 import { Firefox, type FirefoxTab } from './firefox.ts';

@@ -29,6 +29,7 @@ const readersFiles: Readonly<Record<string, readonly string[]>> = {
     'waiting-changes.tsx',
     'use-changes.ts',
   ],
+  'docs/guides/sync-status.md': ['src/rules.ts'],
   'CHANGELOG.md': ['src/lost-work.tsx'],
 };
 

@@ -128,7 +128,7 @@ export function offline(): OfflinePlugin[] {
     name: 'flotilla:offline',
     apply: isPageBuild,
     enforce: 'post',
-    // A lazy chunk fails once a deployment has deleted its stylesheet, and in Firefox, preloading does not prevent that.
+    // A lazy chunk fails once a deployment has deleted its stylesheet. In Firefox, preloading does not help.
     config: ({ build }: { readonly build?: { readonly cssCodeSplit?: boolean } }) => ({
       build: { cssCodeSplit: build?.cssCodeSplit ?? false },
     }),
