@@ -198,7 +198,7 @@ async function measure(report: Report, boards: readonly OpenBoard[], turns: numb
 export const boardPage: Measure = async (report, options) => {
   const { sizes, rounds } = planOf(options);
   const server = flotilla({ url: '/signaling', iceServers: [], store: { directory: temporaryFolder() } });
-  const url = await servePages('examples/board', [asStarter, offline(), server]);
+  const url = await servePages('examples/board', [asStarter, ...offline(), server]);
   const boards: OpenBoard[] = [];
   for (const cards of sizes) boards.push(await createBoard(url, cards));
   await measure(report, boards, rounds, { leave, open });
