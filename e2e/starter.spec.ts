@@ -239,6 +239,19 @@ test("undo and redo revert only the user's own changes", async ({ visit }) => {
   await expect(cards(ben, 'To do')).toHaveText(['Pack', 'Cook', 'Swim far']);
 });
 
+test("undoing a removal keeps the card's text if its column has filled up @long", async ({ visit }) => {
+  const ann = await visit('Ann');
+  await add(ann, 'Doing', 'Pack');
+  await button(ann, 'Remove Pack').click();
+  await expect(status(ann)).toHaveText('All changes are saved');
+  await add(await newTab(ann.context(), ann.url()), 'Doing', 'Cook', 'Swim', 'Sail');
+  await expect(cards(ann, 'Doing')).toHaveCount(3);
+  await button(ann, 'Undo').click();
+  await expect(region(ann, 'Refused cards')).toContainText('PackNot saved: “Doing” is full');
+  await button(ann, 'Add as a new card').click();
+  await expect(cards(ann, 'To do')).toHaveText(['Pack']);
+});
+
 test('a tab reports the refusal of a card that a closed tab has left in its outbox @long', async ({ visit }) => {
   const ann = await visit('Ann');
   await add(ann, 'Doing', 'Pack', 'Cook');
