@@ -1,4 +1,6 @@
-/** Which fields the sync status counts as unsaved, and what becomes of drafts, with a real browser's events and storage. */
+/**
+ * Which fields the sync status counts as unsaved, and what becomes of drafts, with a real browser's events and storage.
+ */
 import type { Locator, Page } from 'playwright/test';
 import { expect, test } from './fixtures.ts';
 

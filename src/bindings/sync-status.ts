@@ -22,7 +22,9 @@ type AnyResult = SyncStatusResult<unknown>;
 /** Only the store of an open group has `submit`. */
 export type SyncStore = Store<SyncStatus> & Partial<Pick<AnyResult, 'submit'>>;
 
-/** Finds the store for a hook's arguments while rendering, so that a component never sees its previous group's status. */
+/**
+ * Finds the store for a hook's arguments while rendering, so that a component never sees its previous group's status.
+ */
 export class SyncStores {
   #opening: SyncStore | undefined;
   #failure: { readonly error: unknown; readonly store: SyncStore } | undefined;

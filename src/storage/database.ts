@@ -144,7 +144,9 @@ export interface GroupRecord {
   readonly usedAt?: number;
   /** The application's user for whom this host has joined the group; absent without an account. @internal */
   readonly account?: PersonId;
-  /** Whether a page has called `trackSync`, so that restored commands are kept if they fail before that call. @internal */
+  /**
+   * Whether a page has called `trackSync`, so that restored commands are kept if they fail before that call. @internal
+   */
   readonly keepsFailures?: boolean;
 }
 

@@ -63,8 +63,8 @@ export interface PageContext {
   /** Runs code of the application. If it throws, reports that as an uncaught error, and returns undefined. */
   guarded<Value>(call: () => Value): Value | undefined;
   /**
-   * Builds an action. A string from `run`, or `texts.error` of what it throws, is its failure. An unchanged status keeps
-   * its earlier actions, so `run` must look up whatever can change.
+   * Builds an action. A string from `run`, or `texts.error` of what it throws, is its failure. An unchanged status
+   * keeps its earlier actions, so `run` must look up whatever can change.
    */
   action(
     label: string | SyncQuestion,

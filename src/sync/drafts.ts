@@ -137,7 +137,9 @@ class FieldDrafts implements Drafts {
     return context.guarded(() => context.options.drafts?.command({ id, field, text, was }, context.state()));
   }
 
-  /** Returns a field's saved text: null if the field is gone, and undefined if the application's callback has failed. */
+  /**
+   * Returns a field's saved text: null if the field is gone, and undefined if the application's callback has failed.
+   */
   #valueOf(field: string): string | null | undefined {
     const value = this.#context.options.drafts?.value;
     return value === undefined ? '' : this.#context.guarded(() => value(field, this.#context.state()) ?? null);

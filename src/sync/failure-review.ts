@@ -158,7 +158,9 @@ export class FailureReview {
     return { ...row, index, review: waitingReview(context, describeRow(context, row)) };
   }
 
-  /** A deadline forbids that. So does a caller of `group.propose`, who has been told that the command will never run. */
+  /**
+   * A deadline forbids that. So does a caller of `group.propose`, who has been told that the command will never run.
+   */
   #maySendLater(proposal: ProposalHandle): boolean {
     const { proposing } = this.#context.group.control;
     if ('expiry' in proposal && proposal.expiry !== null) return false;

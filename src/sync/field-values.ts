@@ -39,7 +39,8 @@ export function isFilled(field: Element): boolean {
   if (contentOf(field) === '') return false;
   if (field instanceof HTMLSelectElement) return [...field.selectedOptions].some((option) => !option.defaultSelected);
   if (!isTextBox(field)) return isRichText(field) || field.matches('[type=file]');
-  // React copies the value to `defaultValue`, so a comparison shows nothing. Only an untouched field follows its default.
+  // React copies the value to `defaultValue`, so a comparison shows nothing. Only an untouched field follows its
+  // default.
   const copy = field.cloneNode(true) as typeof field;
   copy.defaultValue = '';
   return copy.value !== '';

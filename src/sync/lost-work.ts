@@ -1,6 +1,7 @@
 /**
- * Offers the changes that a recovery has dropped, and sends none unasked. They stay in their copy, which is deleted only
- * if the user discards it, if the ticked changes of a whole offer are on disk, or if the group has all its commands.
+ * Offers the changes that a recovery has dropped, and sends none unasked. They stay in their copy, which is deleted
+ * only if the user discards it, if the ticked changes of a whole offer are on disk, or if the group has all its
+ * commands.
  *
  * An open copy cannot be deleted, so the tabs of a browser read, add and delete under one lock.
  */

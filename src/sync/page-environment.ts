@@ -1,4 +1,6 @@
-/** Implements `SyncEnvironment` with the globals of a page or a worker. Elsewhere it has no storage, events or reloads. */
+/**
+ * Implements `SyncEnvironment` with the globals of a page or a worker. Elsewhere it has no storage, events or reloads.
+ */
 import { memoryErasers, trackedMarkPrefix } from '../browser/kept-text.ts';
 import type { Clock } from '../clock.ts';
 import { type GroupId, isGroupId } from '../ids.ts';

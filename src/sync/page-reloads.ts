@@ -1,4 +1,6 @@
-/** Implements `Reloads` for a page: finds the site's build, reloads, and counts the reloads so that they cannot loop. */
+/**
+ * Implements `Reloads` for a page: finds the site's build, reloads, and counts the reloads so that they cannot loop.
+ */
 import type { Reloads, TextStorage } from './environment.ts';
 
 const countsKey = 'flotilla.reloads';

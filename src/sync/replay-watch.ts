@@ -1,6 +1,7 @@
 /**
  * Tells every tab of a browser that the stored commands have replayed differently. Only the primary tab checks its
- * replay. It holds a lock while that differs, which the other tabs probe, so that a tab which opens later learns it too.
+ * replay. It holds a lock while that differs, which the other tabs probe, so that a tab which opens later learns it
+ * too.
  */
 import type { Part, SyncContext } from './context.ts';
 

@@ -9,7 +9,9 @@ export interface ActionOwner {
   showFailure(sentence: string | undefined): void;
 }
 
-/** The dialog lies beside its button, so it goes when the action is no longer offered. An action runs once at a time. */
+/**
+ * The dialog lies beside its button, so it goes when the action is no longer offered. An action runs once at a time.
+ */
 export class ActionView {
   readonly #owner: ActionOwner;
   readonly #button = button(() => this.#press());

@@ -4,7 +4,9 @@ import type { SyncStatus } from '../types.ts';
 import { element, KeyedViews, setAttribute, withChildren } from './elements.ts';
 import { noticeKey, NoticeView } from './notice-view.ts';
 
-/** These sections exist while they are empty, because screen readers ignore a live region that arrives with its text. */
+/**
+ * These sections exist while they are empty, because screen readers ignore a live region that arrives with its text.
+ */
 const knownKinds = ['status', 'error', 'unstored', 'update', 'size', 'waiting', 'lost', 'refused', 'result'];
 
 const validateElement = /* @__PURE__ */ validator('a DOM element', (given) => (given as Node).nodeType === 1);

@@ -37,7 +37,7 @@ test.each([
   const { term, commit } = visible.member.status();
   networked.lastSeen.recordServerTerm(server, term + 1, 1);
   visible.lastSeen.recordServerTerm(server, term, mark);
-  const context = { replicas: { networked, visible } } as FeatureContext;
+  const context = { replicas: { networked, visible } } as object as FeatureContext;
   const { watermarkOf } = new CloneDetection(context, new LossReports(context)).admission();
   expect(watermarkOf?.(server)).toEqual({ mark: 1, commit: counts ? commit : 0 });
 });
