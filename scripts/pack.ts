@@ -36,7 +36,7 @@ async function bundlePageFile(): Promise<void> {
 
 /** Copies the stylesheet, which no module imports. */
 function copyStylesheet(): void {
-  copyFileSync('src/sync/sync-status.css', 'dist/sync-status.css');
+  copyFileSync('src/sync/sync-status.css', `${libraryFolder}/sync-status.css`);
   // Since version 6, TypeScript refuses an import for side effects that has no declaration.
   writeFileSync(`${libraryFolder}/sync-status-css.d.ts`, 'export {};\n');
 }
