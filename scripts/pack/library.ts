@@ -43,7 +43,7 @@ function entries(): Record<string, string> {
   const prefix = `${libraryFolder}/`;
   const files = [...Object.values(manifest.exports).map((entry) => entry.default), ...Object.values(manifest.bin)];
   // npm requires a leading `./` in `exports`, and warns about one in `bin`.
-  const paths = files.map((file) => posix.normalize(file));
+  const paths = files.filter((file) => file.endsWith('.js')).map((file) => posix.normalize(file));
   const names = paths.filter((file) => file.startsWith(prefix)).map((file) => file.slice(prefix.length, -'.js'.length));
   const sourceOf = (name: string): string => at(sources[name] ?? `${name}.ts`);
   return Object.fromEntries([...names, 'signaling-server/index'].map((name) => [name, sourceOf(name)]));
