@@ -223,7 +223,7 @@ const userTexts: Partial<Record<RaftErrorCode, string>> = {
   ONLY_COPY: 'Some of your data is saved only on this device.',
   QUOTA_EXCEEDED: 'This device is out of storage space. Free some space and reload the page.',
   READ_ONLY: 'You can view this, but not change it.',
-  RECOVERED: 'This data was recovered, and recent changes may be missing. Reload the page to continue.',
+  RECOVERED: 'This data was recovered, and recent changes may be missing. Open it again to continue.',
   RECOVERED_TWICE: twoVersions,
   REMOVED: 'Your access has been removed.',
   ROOM_CONFLICT: twoVersions,
