@@ -330,8 +330,11 @@ module.exports = {
       name: 'no-unresolvable',
       severity: 'error',
       from: {},
-      // That module of Playwright has only types.
-      to: { couldNotResolve: true, pathNot: ['^virtual:', '^playwright/types/testReporter$'] },
+      // That module of Playwright has only types, and a page without a bundler imports an address.
+      to: {
+        couldNotResolve: true,
+        pathNot: ['^virtual:', '^playwright/types/testReporter$', '^/node_modules/flotilla/'],
+      },
     },
   ],
   options: {
