@@ -24,6 +24,7 @@ const calls: Readonly<Record<string, Call>> = {
   usePredictions: { right: [group, () => 1] },
   usePresence: { right: [group, () => 1] },
   useReplicated: { right: [group, { select: () => 1, isEqual: Object.is, optimistic: true, initial: [] }] },
+  useSyncStatus: { right: [group, { noun: 'list', describe: () => 'x', texts: { discard: 'Drop' }, upgrade: false }] },
   useUsers: { right: [group] },
   useVersions: { right: [group] },
 };

@@ -2,7 +2,7 @@
 import { openPage } from './page.ts';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import * as flotilla from '../../src/index.ts';
-import { list } from '../host/tabs.ts';
+import { list, Tabs } from '../host/tabs.ts';
 import { type Call, callsOf, judgeCall } from './hostile.ts';
 
 const { signal } = new AbortController();
@@ -34,6 +34,8 @@ const id = 'G'.repeat(22);
 /** Returns a signal that aborts after 100 ms, because these calls wait for groups that do not exist. */
 const soon = (): AbortSignal => AbortSignal.timeout(100);
 const file = new Blob(['no store']);
+const [tracked] = (await new Tabs().gather(1)).groups;
+const syncOptions = { noun: 'list', describe: () => 'x', texts: { discard: 'Drop' }, upgrade: false };
 
 const calls: Readonly<Record<string, Call>> = {
   createGroup: { right: [{ ...opening, signaling }], isAsync: true },
@@ -103,11 +105,21 @@ const calls: Readonly<Record<string, Call>> = {
   defineByteMachine: { right: [{ name: 'm', version: 2, create: () => ({ state: 0 }) }] },
   developmentMode: { right: [list, { hosts: ['ann.example.dev'] }] },
   validateCommand: { right: [list, 'x'] },
+  trackSync: { right: [tracked, syncOptions] },
+  explainFailure: { right: [new Error('failed'), syncOptions] },
+  // This page has no DOM. `e2e/sync-view.spec.ts` passes real elements.
+  showSyncStatus: { right: [{ subscribe: () => () => undefined, getSnapshot: () => ({ notices: [] }) }, null] },
   serializeState: { right: [{ items: ['x'] }] },
   deserializeState: { right: [flotilla.serializeState(['x'])] },
 };
 
-beforeEach(openPage);
+beforeEach(() => {
+  openPage();
+  // The sync status watches the page's fields, and counts its reloads.
+  vi.stubGlobal('window', new EventTarget());
+  vi.stubGlobal('history', { state: null });
+  Object.assign(document, { querySelectorAll: () => [] });
+});
 afterEach(() => {
   vi.unstubAllGlobals();
 });

@@ -22,6 +22,7 @@ const ofHooks: Readonly<Record<string, Call>> = {
   usePredictions: { right: [() => 1] },
   usePresence: { right: [] },
   useReplicated: { right: [() => 1, { isEqual: Object.is, optimistic: true }] },
+  useSyncStatus: { right: [group, { noun: 'list', describe: () => 'x', texts: { discard: 'Drop' }, upgrade: false }] },
   useUsers: { right: [] },
   useVersions: { right: [] },
 };
