@@ -15,6 +15,7 @@ const described: Readonly<Record<string, string>> = {
   'api.md#`openInApp`': 'flotilla AppOptions - flotilla UrlOptions',
   'api.md#`joinGroup`': 'flotilla JoinOptions - flotilla CreateOptions',
   'api.md#`group.invites.create`': 'flotilla NewInviteOptions - flotilla CallOptions',
+  'api.md#`trackSync`, `showSyncStatus` and `explainFailure`': 'flotilla SyncOptions',
   'api.md#Node.js': 'flotilla/node NodeHostOptions - flotilla CreateOptions',
   'api.md#Autopilot': 'flotilla CreateOptions.autopilot',
   'signaling.md#Rate limits and connection limits': 'flotilla-signaling Limits',
