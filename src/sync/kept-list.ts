@@ -1,7 +1,7 @@
 /**
  * A tab's view of a group's kept changes: the rows of the `KeptTable`, and those that only this page's memory has,
  * because there is no table or their write has not succeeded. A row in memory replaces the stored one of its id, and a
- * tombstone hides both for good.
+ * tombstone hides both permanently.
  */
 import type { KeptRow } from '../storage/kept-table.ts';
 import type { SyncContext } from './context.ts';
@@ -139,7 +139,7 @@ export class KeptList {
   }
 
   /**
-   * Deletes rows for good. Resolves with false, having changed nothing, if another tab has taken one of them.
+   * Permanently deletes rows. Resolves with false, having changed nothing, if another tab has taken one of them.
    * @throws RaftError QUOTA_EXCEEDED, STORAGE_FAILED, CLOSED
    */
   async take(ids: readonly string[]): Promise<boolean> {
