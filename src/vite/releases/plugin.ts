@@ -9,6 +9,13 @@ export interface ReleasesOptions {
   readonly export?: string | undefined;
   /** The folder of the machine's releases, relative to Vite's root. Each machine needs its own. Default: `releases`. */
   readonly folder?: string | undefined;
+  /**
+   * Refuses a deployment that has unreleased rules or types, or lacks a release of the live site. A pull request's
+   * preview builds without a release, and has groups of its own. Default: `false`.
+   */
+  readonly strict?: boolean | undefined;
+  /** The URL of the live site. Needs `strict`. Default: what `flotilla deploy` has recorded, or the host names. */
+  readonly site?: string | undefined;
 }
 
 /** A plugin for Vite. It has a type of its own, so that it fits every version of Vite. */
@@ -27,6 +34,11 @@ const validateOptions = callOptions<ReleasesOptions>({
     (given) => typeof given === 'string' && /^[\p{ID_Continue}$]+$/u.test(given),
   ),
   folder: validatePath,
+  strict: validator('true or false', (given) => typeof given === 'boolean'),
+  site: validator(
+    'a URL such as https://example.com',
+    (given) => typeof given === 'string' && /^https?:\/\//.test(given) && URL.canParse(given),
+  ),
 });
 
 function createPlugin(settings: ReleaseSettings): ReleasesPlugin {
@@ -62,6 +74,11 @@ function createPlugin(settings: ReleaseSettings): ReleasesPlugin {
  * @throws RaftError INVALID_ARGUMENT
  */
 export function releases(file: string, options: ReleasesOptions = {}): ReleasesPlugin {
-  const { export: name = defaultSettings.export, folder = defaultSettings.folder } = validateOptions(options);
-  return createPlugin({ file: validatePath(file, 'file'), export: name, folder });
+  const {
+    export: name = defaultSettings.export,
+    folder = defaultSettings.folder,
+    strict,
+    site,
+  } = validateOptions(options);
+  return createPlugin({ file: validatePath(file, 'file'), export: name, folder, strict, site });
 }

@@ -6,6 +6,10 @@ export interface ReleaseSettings {
   readonly export: string;
   /** The folder of the releases, relative to Vite's root. */
   readonly folder: string;
+  /** Whether a deployment must have only released rules, and every release of the live site. */
+  readonly strict?: boolean | undefined;
+  /** The URL of the live site, if the configuration names it. */
+  readonly site?: string | undefined;
 }
 
 export const defaultSettings: Omit<ReleaseSettings, 'file'> = { export: 'machine', folder: 'releases' };
