@@ -113,12 +113,15 @@ const calls: Readonly<Record<string, Call>> = {
   deserializeState: { right: [flotilla.serializeState(['x'])] },
 };
 
-beforeEach(() => {
-  openPage();
-  // The sync status watches the page's fields, and counts its reloads.
+/** The sync status watches the page's fields, and counts its reloads. */
+function addFieldsAndHistory(): void {
   vi.stubGlobal('window', new EventTarget());
   vi.stubGlobal('history', { state: null });
   Object.assign(document, { querySelectorAll: () => [] });
+}
+
+beforeEach(() => {
+  openPage();
 });
 afterEach(() => {
   vi.unstubAllGlobals();
@@ -134,6 +137,7 @@ test('the table of fuzzed calls covers every exported function', () => {
 test.each(Object.entries(calls))(
   '%s returns a result or throws a RaftError, with any arguments',
   async (name, call) => {
+    if (name === 'trackSync') addFieldsAndHistory();
     await judgeCall({ ...flotilla }, name, call, 150);
   },
   120_000,
