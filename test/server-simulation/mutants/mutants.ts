@@ -226,7 +226,7 @@ hosted.leadSoon();`,
     bug: 'a `migrate` that throws freezes `state`, and reads return it',
     breaks: ['durability'],
     focus: 'builds',
-    edits: [{ file: 'src/machine/reducer.ts', right: 'return this.#view.error;', wrong: 'return null;' }],
+    edits: [{ file: 'src/machine/reducer-machine.ts', right: 'return this.#view.error;', wrong: 'return null;' }],
   },
   {
     name: 'diverged-never-heals',

@@ -1,0 +1,404 @@
+/**
+ * The machine that `defineMachine` builds from a reducer, one member's instance of it, and its options' validators.
+ *
+ * The internal state has the shape of the machine version that the group runs, even if this code is newer, so that
+ * every member writes the same snapshot. The state is migrated when an upgrade entry is applied.
+ */
+import { validateFunction, anything, callOptions, invalid, orInvalid, validator } from '../arguments.ts';
+import { recognizeAcrossCopies, registerClass } from '../copies.ts';
+import { encode } from '../encoding/msgpack.ts';
+import type { RaftError } from '../errors.ts';
+import { chain, type Conversion, toConversion } from './command-conversion.ts';
+import { isExhaustion } from './committed-command.ts';
+import { migrationFailed, releaseRequired } from './group-version.ts';
+import {
+  validateMay,
+  type ApplyContext,
+  checkPermission,
+  type CommandResult,
+  type Due,
+  type MachineDefinition,
+  type MachineInstance,
+  type May,
+  nameAndVersion,
+  type Restorer,
+} from './machine.ts';
+import type { AnyOptions, Applied, MergedBranch, ReducerMachine } from './machine-options.ts';
+import { type MigratedView, viewOf } from './migrated-view.ts';
+import { MissingVersion } from './missing-version.ts';
+import {
+  canonical,
+  canonicalInitial,
+  canonicalMixed,
+  decodeBounded,
+  decodePlain,
+  encodeBounded,
+} from './plain-data.ts';
+import { isEmptyTag, isFingerprint, type ReleaseClaim, taggedRelease } from './releases/fingerprint.ts';
+import { encodeDue } from './schedule.ts';
+import { sectionsOf, StateReader } from './state-chunks.ts';
+import { type DigestWork, StateHasher } from './state-digest.ts';
+import { validateSchema, parse, parseUnchanged } from './schema.ts';
+
+const noData = new Uint8Array(0);
+
+export class Reducer<State, Command, Result> implements ReducerMachine<State, Command, Result> {
+  readonly name: string;
+  readonly version: number;
+  readonly initial: State;
+  readonly hasPeople: MachineDefinition<State, Command, Result>['hasPeople'];
+  readonly hasDue: MachineDefinition<State, Command, Result>['hasDue'];
+  readonly #options: AnyOptions<State, Command, Result>;
+  readonly #previous: Reducer<unknown, unknown, unknown> | null;
+  /**
+   * Makes the output of this version's code canonical. It accepts the tables of another copy of Flotilla only if the
+   * definition itself mixes copies. Releases before 0.5 refuse such a definition, and in any other machine reject a
+   * command that creates such a table, so accepting that command would make old and new tabs diverge.
+   */
+  readonly canonical: typeof canonical;
+
+  static {
+    recognizeAcrossCopies(this, 'Reducer');
+  }
+
+  /** @param isAdopted whether another copy of Flotilla has defined the machine */
+  constructor(options: AnyOptions<State, Command, Result>, isAdopted = false) {
+    const { name, version = 1, initial, previous, may, merges } = validateOptions(options);
+    if (merges !== undefined || previous?.fingerprint !== undefined) {
+      throw invalid(
+        `version ${version} of the machine ${name} follows a release: generate it with \`flotilla release\``,
+      );
+    }
+    if (previous !== undefined && (previous.name !== name || previous.version >= version)) {
+      const was = `${previous.name}, version ${previous.version}`;
+      throw invalid(`\`previous\` (${was}) is not an earlier version of the machine ${name}, version ${version}`);
+    }
+    if (previous === undefined && options.revertCommand !== undefined) {
+      throw invalid(`\`revertCommand\` of the machine ${name} needs \`previous\`, which applies the reverted commands`);
+    }
+    if (may !== undefined) {
+      this.hasPeople = (running) => running >= version || previous?.hasPeople?.(running) === true;
+    } else if (previous?.hasPeople !== undefined) {
+      throw invalid(
+        `version ${version} of the machine ${name} must define \`may\`, because version ${previous.version} does`,
+      );
+    }
+    if (options.due !== undefined || previous?.hasDue !== undefined) {
+      this.hasDue = (running) => {
+        const machine = this.forProposals(running);
+        return machine.version <= running && machine.definesDue;
+      };
+    }
+    this.name = name;
+    this.version = version;
+    this.#options = options;
+    this.#previous = previous === undefined ? null : Reducer.adopt(previous);
+    const mixesCopies = isAdopted || this.#previous?.canonical === canonicalMixed;
+    const accepted = mixesCopies ? null : tryCanonical(initial);
+    this.canonical = accepted === null ? canonicalMixed : canonical;
+    const problem = `invalid initial state of the machine ${name}: `;
+    this.initial = accepted === null ? orInvalid(() => canonicalInitial(initial, 'mixed'), problem) : accepted.state;
+  }
+
+  /** Returns `machine`, defined again if it belongs to another copy, whose private fields are unreadable. */
+  static adopt(machine: MachineDefinition<unknown, unknown, unknown>): Reducer<unknown, unknown, unknown> {
+    if (#options in machine) return machine;
+    return new Reducer(machine.definedBy as AnyOptions<unknown, unknown, unknown>, true);
+  }
+
+  get definedBy(): object {
+    return this.#options;
+  }
+
+  get may(): May<State, Command> | undefined {
+    return this.#options.may;
+  }
+
+  apply(state: State, command: Command, context: ApplyContext): Applied<State, Result> {
+    return this.#options.apply(state, command, context);
+  }
+
+  get hasSchema(): boolean {
+    return this.#options.command !== undefined;
+  }
+
+  get definesDue(): boolean {
+    return this.#options.due !== undefined;
+  }
+
+  dueIn(state: State, version: number): Due<Uint8Array> | null {
+    return encodeDue<unknown>(this.#options.due?.(state, version), (command) => this.encode(command));
+  }
+
+  validate(command: unknown): Command {
+    const { command: schema } = this.#options;
+    if (schema === undefined) return command as Command;
+    const parsed = parse(schema, command);
+    // Every member validates the schema's output again when it applies the command. Fail now, at the proposer, if that
+    // would change it.
+    if (parsed !== command) parseUnchanged(schema, parsed);
+    return parsed;
+  }
+
+  encode(command: unknown): Uint8Array {
+    return encodeBounded(this.validate(command));
+  }
+
+  decode(body: Uint8Array, version: number = this.version): Command {
+    const machine = this.forProposals(version);
+    if (machine !== this) return machine.decode(body) as Command;
+    const { command: schema } = this.#options;
+    const command = decodeBounded(body);
+    return schema === undefined ? (command as Command) : parseUnchanged(schema, command);
+  }
+
+  decodeResult(value: Uint8Array): Result {
+    return (value.byteLength === 0 ? undefined : decodePlain(value)) as Result;
+  }
+
+  /**
+   * Returns the oldest machine in the `previous` chain whose version is at least `version`, or this machine if there is
+   * none.
+   */
+  forProposals(version: number): Reducer<unknown, unknown, unknown> {
+    const previous = this.#previous;
+    return previous === null || previous.version < version ? this : previous.forProposals(version);
+  }
+
+  conversion(from: number, to: number): Conversion<Uint8Array> | null {
+    const source = this.forProposals(from);
+    const target = this.forProposals(to);
+    if (target.version !== to || from > this.version) return null;
+    const convert = from < to ? target.#migrationFrom(from) : source.version === from ? source.#reversionTo(to) : null;
+    const decode = (body: Uint8Array): unknown => (source.version === from ? source.decode(body) : decodeBounded(body));
+    return convert && ((body) => target.encode(convert(decode(body))));
+  }
+
+  /**
+   * Returns the conversion of commands from the earlier version `from` to this one, through each version in between;
+   * null if a step is missing.
+   */
+  #migrationFrom(from: number): Conversion | null {
+    const previous = this.#previous;
+    if (previous !== null && previous.version > from) {
+      return chain(previous.#migrationFrom(from), this.#migrationFrom(previous.version));
+    }
+    const { migrateCommand, migrate } = this.#options;
+    if (migrateCommand !== undefined) return toConversion<unknown>(migrateCommand, from);
+    // Without `previous` and `migrate`, `apply` is documented to handle the commands of earlier versions.
+    if (previous === null) return migrate === undefined ? (command) => command : null;
+    return previous.version === from ? this.#identityConversion(previous, this) : null;
+  }
+
+  /**
+   * Returns the conversion of commands from this version back to version `to` in the `previous` chain; null if a step
+   * is missing.
+   */
+  #reversionTo(to: number): Conversion | null {
+    const previous = this.#previous;
+    if (previous === null) return null;
+    const { revertCommand } = this.#options as AnyOptions<unknown, unknown, unknown>;
+    const step = revertCommand
+      ? toConversion(revertCommand, previous.version)
+      : this.#identityConversion(previous, previous);
+    return previous.version === to ? step : chain(step, previous.#reversionTo(to));
+  }
+
+  /**
+   * Returns an identity conversion between `previous` and this version if both understand the same commands: they share
+   * `apply`, or both have a schema. The schema of `target`, if any, must accept each command unchanged. Returns null
+   * otherwise, and also if this version defines `migrateCommand` or `revertCommand`, which declares that the commands
+   * differ.
+   */
+  #identityConversion(
+    previous: Reducer<unknown, unknown, unknown>,
+    target: Reducer<unknown, unknown, unknown>,
+  ): Conversion | null {
+    const own = this.#options;
+    const earlier = previous.#options;
+    const { command: schema } = target.#options;
+    if (own.migrateCommand !== undefined || own.revertCommand !== undefined) return null;
+    if (own.apply !== earlier.apply && (own.command === undefined || earlier.command === undefined)) return null;
+    return (command) => (schema === undefined ? command : parseUnchanged(schema, command));
+  }
+
+  /** Migrates a state from version `from` to this version, through each version in between. */
+  migrate(state: unknown, from: number): State {
+    if (from === this.version) return state as State;
+    const previous = this.#previous;
+    if (previous !== null && previous.version > from)
+      return this.migrate(previous.migrate(state, from), previous.version);
+    return this.#options.migrate === undefined ? (state as State) : this.canonical(this.#options.migrate(state, from));
+  }
+
+  create(version: number): ReducerInstance<State, Command, Result> {
+    const running = this.forProposals(version);
+    return new ReducerInstance(this, running, running.initial);
+  }
+
+  instanceWith(state: State): ReducerInstance<State, Command, Result> {
+    return new ReducerInstance(this, this, state);
+  }
+
+  restorer(version: number, form: number): Restorer<ReducerInstance<State, Command, Result>> {
+    const reader = new StateReader();
+    return {
+      add: (section) => {
+        const fingerprint = taggedRelease(section);
+        if (fingerprint !== null || isEmptyTag(section)) throw releaseRequired(version, fingerprint ?? undefined);
+        reader.add(section);
+      },
+      end: () => {
+        const running = this.forProposals(Math.max(version, form));
+        const state = reader.end();
+        try {
+          return new ReducerInstance(this, running, running.migrate(state, form));
+        } catch (cause) {
+          throw isExhaustion(cause) ? cause : migrationFailed(form, running.version, cause);
+        }
+      },
+    };
+  }
+}
+
+/** Returns the canonical form of a state, or null if `canonical` refuses it. */
+function tryCanonical<State>(state: State): { readonly state: State } | null {
+  try {
+    return { state: canonicalInitial(state, 'computed') };
+  } catch {
+    return null;
+  }
+}
+
+class ReducerInstance<State, Command, Result> implements MachineInstance<State, Result> {
+  readonly #newest: Reducer<State, Command, Result>;
+  #running: Reducer<unknown, unknown, unknown>;
+  #state: unknown;
+  #view: MigratedView<State>;
+  #missing: MissingVersion | null = null;
+  failure: RaftError | null = null;
+
+  static {
+    registerClass(this, 'ReducerInstance');
+  }
+
+  constructor(newest: Reducer<State, Command, Result>, running: Reducer<unknown, unknown, unknown>, state: unknown) {
+    this.#newest = newest;
+    this.#running = running;
+    this.#state = state;
+    this.#view = { of: newest.initial, state: newest.initial, error: null };
+  }
+
+  get form(): number {
+    return this.#running.version;
+  }
+
+  /** The state in the shape of this code's version, migrated on demand if the group runs an older version. */
+  get state(): State {
+    if (this.#running.version === this.#newest.version) return this.#state as State;
+    this.#updateView();
+    return this.#view.state;
+  }
+
+  get stateError(): RaftError | null {
+    if (this.#running.version === this.#newest.version) return null;
+    this.#updateView();
+    return this.#view.error;
+  }
+
+  #updateView(): void {
+    this.#view = viewOf(this.#view, this.#state, this.form, this.#newest);
+  }
+
+  apply(body: Uint8Array, context: ApplyContext): CommandResult<Result> {
+    // A scheduled command comes from this code, whichever version the group runs.
+    if (context.version >= this.form || context.isDue) return this.#apply(body, context);
+    this.#missing ??= new MissingVersion(this.#running);
+    this.failure = this.#missing.checkCommand(this.#state, body, context);
+    if (this.failure !== null) throw this.failure;
+    try {
+      return this.#apply(body, context);
+    } catch (cause) {
+      this.failure = this.#missing.checkRejection(this.#state, body, context, cause);
+      throw cause;
+    }
+  }
+
+  #apply(body: Uint8Array, context: ApplyContext): CommandResult<Result> {
+    const running = this.#running;
+    const command = running.decode(body);
+    checkPermission(running.may, this.#state, command, context);
+    const applied = running.apply(this.#state, command, context);
+    if (applied.state === undefined) throw new Error('the machine must return { state, result }, synchronously');
+    const state = running.canonical(applied.state);
+    const result = running.canonical(applied.result);
+    const value = result === undefined ? noData : encode(result);
+    this.#state = state;
+    return { result: result as Result, value };
+  }
+
+  get due(): MachineInstance<State, Result>['due'] {
+    return this.#running.definesDue ? (version) => this.#running.dueIn(this.#state, version) : undefined;
+  }
+
+  /** Halts code without fingerprints, whose version may be that of a release, where such a release starts (C21). */
+  findMissingRelease(claim: ReleaseClaim | null): RaftError | null {
+    if (!claim?.fingerprint || !(claim.isUpgrade || this.#state === this.#running.initial)) return null;
+    return releaseRequired(claim.version, claim.fingerprint);
+  }
+
+  upgrade(version: number): void {
+    const next = this.#newest.forProposals(version);
+    if (next.version <= this.form) return;
+    this.#state = next.migrate(this.#state, this.form);
+    this.#running = next;
+    this.#missing = null;
+  }
+
+  snapshot(): Iterable<Uint8Array> {
+    return sectionsOf(this.#state);
+  }
+
+  digest(): DigestWork {
+    return new StateHasher(this.#state);
+  }
+
+  /** Returns an independent instance. States are immutable, so it shares the current state instead of copying it. */
+  fork(): ReducerInstance<State, Command, Result> {
+    const copy = new ReducerInstance(this.#newest, this.#running, this.#state);
+    copy.#view = this.#view;
+    return copy;
+  }
+}
+
+const validatePrevious = validator(
+  'the result of defineMachine',
+  (given) => given instanceof Reducer || isFingerprint((given as { fingerprint?: unknown } | null)?.fingerprint),
+);
+const conversionValidators = {
+  migrate: validateFunction,
+  migrateCommand: validateFunction,
+  revertCommand: validateFunction,
+};
+const validateBranch = callOptions<MergedBranch>({ previous: validatePrevious, ...conversionValidators }, 'previous');
+
+export const validateOptions: <Given>(given: Given) => Given = callOptions<AnyOptions<unknown, unknown, unknown>>(
+  {
+    ...nameAndVersion,
+    initial: anything,
+    command: validateSchema,
+    apply: validateFunction,
+    due: validateFunction,
+    ...conversionValidators,
+    may: validateMay,
+    previous: validatePrevious,
+    fingerprint: validator('ten hexadecimal digits', isFingerprint),
+    merges: (given, name) => {
+      validator('an array', Array.isArray)(given, name);
+      for (const [i, branch] of (given as unknown[]).entries()) validateBranch(branch, `${name}[${i}]`);
+      return given;
+    },
+  },
+  'name',
+  'apply',
+);
