@@ -5,6 +5,11 @@ export const nondeterminismHint: string =
   'Likely causes: `Date.now()` or `new Date()` (use `context.time`), `Math.random()` or `crypto.randomUUID()` ' +
   '(use `context.random`), or a variable outside the state';
 
+/** Follows the report that a command ends differently after a snapshot. */
+export const identityHint: string =
+  'A snapshot restores two references to the same object as two objects. Store and compare ids, instead of comparing ' +
+  'objects of the state with `===`, `indexOf`, `includes`, a Set or a Map, or changing one in a `structuredClone`';
+
 /** Changes every unit of a date, from the year to the millisecond. */
 const shiftMs = 400 * 86_400_000 + 3_600_000 + 60_000 + 1_001;
 

@@ -17,7 +17,7 @@ import {
   type LogPosition,
   type MachineDefinition,
 } from '../machine/machine.ts';
-import { nondeterminismHint } from '../nondeterminism.ts';
+import { identityHint, nondeterminismHint } from '../nondeterminism.ts';
 import { NotPlain } from '../machine/plain-data.ts';
 import { differenceOf } from '../machine/plain-difference.ts';
 import type { ReducerMachine } from '../machine/reducer.ts';
@@ -30,7 +30,8 @@ import { findDateDependence } from './date-dependence.ts';
  *
  * - `again`: replaying the same commands gave a different result or state. The machine probably reads a clock, random
  *   numbers or other data besides its arguments.
- * - `restored`: the machine behaved differently after being restored from a snapshot.
+ * - `restored`: the machine behaved differently after being restored from a snapshot. A reducer probably compares
+ *   objects of its state by identity, with `===` or `indexOf`.
  * - `in-place`: the machine mutated the state or command that it was given.
  * - `unwritable`: a command, state or result is not serializable plain data, or is too deep or too large. Also reported
  *   for a command that fails the machine's schema.
@@ -127,7 +128,8 @@ export function checkMachine<State, Command, Result>(
     .filter(({ kind }, i, all) => all.findIndex((other) => other.kind === kind) === i)
     .sort((a, b) => a.at - b.at);
   const nondeterminism = describeNondeterminism(divergences) ?? describeDateDependence(machine, passes);
-  for (const warning of [describeUnapplied(commands, passes), nondeterminism]) {
+  const identity = 'apply' in machine ? describeIdentityDependence(divergences) : null;
+  for (const warning of [describeUnapplied(commands, passes), nondeterminism, identity]) {
     // oxlint-disable-next-line no-console -- tests compare whole reports, so a report cannot have further fields
     if (warning !== null) console.warn(`flotilla: checkMachine: the machine ${machine.name} ${warning}`);
   }
@@ -151,6 +153,15 @@ function describeNondeterminism(divergences: readonly Divergence[]): string | nu
   const found = divergences.find(({ kind }) => kind === 'again');
   if (found === undefined) return null;
   return `is not deterministic: ${found.what} differs between two runs of commands[${found.at}]. ${nondeterminismHint}`;
+}
+
+/** A snapshot restores all of a reducer's state but the identity of its objects, which leaves few other causes. */
+function describeIdentityDependence(divergences: readonly Divergence[]): string | null {
+  const found = divergences.find(({ kind }) => kind === 'restored');
+  if (found === undefined) return null;
+  if (divergences.some(({ kind, at }) => kind === 'again' || (kind === 'in-place' && at <= found.at))) return null;
+  const problem = `${found.what} differs if a snapshot is restored before commands[${found.at}]`;
+  return `probably depends on object identity: ${problem}. ${identityHint}`;
 }
 
 /** This is no divergence, because tests that have always passed with such a machine would begin to fail. */

@@ -1,13 +1,14 @@
 /** One definition of a machine in development mode, from the moment that its module has run until the next edit. */
 import { isTable, Table } from '../../encoding/immutable-sorted-map.ts';
 import { findClonedTable } from '../../machine/cloned-table.ts';
-import { reasonOf } from '../../machine/committed-command.ts';
+import { isExhaustion, reasonOf } from '../../machine/committed-command.ts';
 import type { ApplyContext, CommandResult, MachineDefinition, MachineInstance } from '../../machine/machine.ts';
-import { nondeterminismHint, withShiftedDate } from '../../nondeterminism.ts';
+import { identityHint, nondeterminismHint, withShiftedDate } from '../../nondeterminism.ts';
 import { isDate } from '../../machine/plain-data.ts';
 import { differenceOf } from '../../machine/plain-difference.ts';
 import type { ReducerMachine } from '../../machine/reducer.ts';
 import type { FirstOutcomes } from './first-outcomes.ts';
+import { IdentityCheck, type Outcome } from './identity-check.ts';
 import { freshContext } from './journal.ts';
 
 export type AnyDefinition = MachineDefinition<unknown, unknown, unknown>;
@@ -19,6 +20,12 @@ const pauseFactor = 20;
 /** The checks for cloned tables may take this long before they are limited by `pauseFactor` too. */
 const tableCheckAllowanceMs = 1000;
 
+/** The identity checks of replayed commands end after this long, so that an edit of a long history stays quick. */
+const replayCheckAllowanceMs = 200;
+
+/** Whether a command comes from the log, or is replayed from the journal. */
+type Source = 'log' | 'journal';
+
 export class Edition {
   readonly code: AnyDefinition;
   readonly #loadedAt = Date.now();
@@ -26,28 +33,53 @@ export class Edition {
   readonly #outcomes: FirstOutcomes;
   /** The parts of states that `#hasNewEmptyObject` has visited. */
   readonly #visited = new WeakSet<object>();
+  readonly #identity: IdentityCheck | null;
+  #replayChecksMs = 0;
   #tableChecksMs = 0;
   #nextCheck = 0;
 
   constructor(code: AnyDefinition, outcomes: FirstOutcomes) {
     this.code = code;
     this.#outcomes = outcomes;
+    this.#identity = IdentityCheck.of(code);
   }
 
-  /** Applies a committed command. Warns if it loses a `Table`, or if only an edit has made it fail. */
-  apply(instance: AnyInstance, body: Uint8Array, context: ApplyContext): CommandResult<unknown> {
-    const isChecked = 'apply' in this.code && instance.form === this.code.version && !this.#warned.has('table');
+  /** Applies a committed command. Warns if it loses a `Table`, depends on identity, or fails only since an edit. */
+  apply(instance: AnyInstance, body: Uint8Array, context: ApplyContext, source: Source): CommandResult<unknown> {
+    const isChecked = 'apply' in this.code && instance.form === this.code.version;
     const before = isChecked ? instance.state : null;
+    const checkIdentity = (outcome: Outcome): void => {
+      if (source === 'journal' && this.#replayChecksMs > replayCheckAllowanceMs) return;
+      const start = Date.now();
+      this.#checkIdentity(instance, before, body, context, outcome);
+      if (source === 'journal') this.#replayChecksMs += Date.now() - start;
+    };
     try {
       const applied = instance.apply(body, context);
       this.#outcomes.record(context, true);
-      if (isChecked && this.#hasNewEmptyObject([instance.state, applied.result]))
+      if (isChecked && !this.#warned.has('table') && this.#hasNewEmptyObject([instance.state, applied.result]))
         this.#checkTables(before, body, context);
+      if (isChecked) checkIdentity({ rejection: null, state: instance.state, result: applied.result });
       return applied;
     } catch (cause) {
       if (this.#outcomes.record(context, false)) this.skipped(`the earlier command at index ${context.index}`, cause);
+      if (isChecked && !isExhaustion(cause)) checkIdentity({ rejection: reasonOf(cause), state: before });
       throw cause;
     }
+  }
+
+  #checkIdentity(
+    instance: AnyInstance,
+    before: unknown,
+    body: Uint8Array,
+    context: ApplyContext,
+    outcome: Outcome,
+  ): void {
+    if (this.#identity === null || this.#warned.has('identity')) return;
+    const what = this.#identity.find(instance, before, body, context, outcome);
+    if (what === null) return;
+    const problem = `a snapshot before the command at index ${context.index} would change ${what}`;
+    this.warn('identity', `depends on object identity: in production, ${problem}. ${identityHint}`);
   }
 
   /** Returns whether a value may have a cloned table. States share their unchanged parts, so this is cheap. */

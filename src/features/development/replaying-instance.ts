@@ -39,7 +39,7 @@ function replayCommand(
   try {
     if (command === null) return;
     if (isFork) instance.apply(command, context);
-    else edition.apply(instance, command, context);
+    else edition.apply(instance, command, context, 'journal');
   } catch (cause) {
     if (context.isDue) schedule.rejected(cause);
     throw cause;
@@ -125,7 +125,7 @@ export class ReplayingInstance implements AnyInstance {
     }
     const before = !edition.isEarlier(context) && edition.isCheckDue ? instance.fork?.() : undefined;
     try {
-      const applied = edition.apply(instance, body, context);
+      const applied = edition.apply(instance, body, context, 'log');
       if (before !== undefined) edition.checkDeterminism(before, instance, body, context);
       return applied;
     } catch (cause) {

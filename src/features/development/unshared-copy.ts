@@ -1,0 +1,75 @@
+/**
+ * Copies a state as a snapshot restores it: no object occurs twice in the copy, or also in the original. Each copy
+ * reuses the unchanged parts of the preceding one, so that its cost depends only on what a command has changed.
+ */
+import { isTable, type Table } from '../../encoding/immutable-sorted-map.ts';
+import { thawed } from '../../machine/cloned-table.ts';
+import { isDate } from '../../machine/plain-data.ts';
+import { differenceOf } from '../../machine/plain-difference.ts';
+
+/** A value and its unshared copy. */
+export interface Copied {
+  readonly original: unknown;
+  readonly copy: unknown;
+}
+
+function isContainer(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && !isDate(value) && !(value instanceof Uint8Array);
+}
+
+/** A table can belong to another copy of Flotilla, whose machines accept only their own class. */
+const classOf = (table: object): typeof Table => table.constructor as typeof Table;
+
+function partsOf(value: unknown): readonly unknown[] {
+  if (!isContainer(value)) return [];
+  if (isTable(value)) return classOf(value).pagesOf(value);
+  return Array.isArray(value) ? value : Object.values(value);
+}
+
+/** Returns a container of the same kind and with the same keys. */
+function withParts(container: object, parts: readonly unknown[]): unknown {
+  if (Array.isArray(container)) return parts;
+  if (isTable(container)) return classOf(container).ofPages(parts as ReturnType<typeof Table.pagesOf>);
+  // Without a prototype, `__proto__` is an ordinary key.
+  const record = Object.create(null) as Record<string, unknown>;
+  for (const [i, key] of Object.keys(container).entries()) record[key] = parts[i];
+  return Object.setPrototypeOf(record, Object.getPrototypeOf(container) as object | null);
+}
+
+/** Returns an unshared copy of `value`. It takes each part of `earlier` at most once, which keeps it unshared. */
+export function unsharedCopy(value: unknown, earlier?: Copied): unknown {
+  if (earlier !== undefined && Object.is(value, earlier.original)) return earlier.copy;
+  if (!isContainer(value)) return thawed(value);
+  const parts = partsOf(value);
+  const originals = partsOf(earlier?.original);
+  const copies = partsOf(earlier?.copy);
+  /** The copies of the parts that have left their position. */
+  const unused = new Map<unknown, unknown>();
+  for (let i = 0; i < originals.length; i++) {
+    if (originals[i] !== parts[i] && isContainer(originals[i])) unused.set(originals[i], copies[i]);
+  }
+  const result = [...parts];
+  const changed: number[] = [];
+  for (let i = 0; i < parts.length; i++) {
+    const part = parts[i];
+    if (typeof part !== 'object') continue;
+    result[i] = part === originals[i] ? copies[i] : unused.get(part);
+    if (result[i] === undefined) changed.push(i);
+    else unused.delete(part);
+  }
+  // A changed part probably derives from the next one that has disappeared. A wrong guess only costs time.
+  const replaced = [...unused].map(([original, copy]) => ({ original, copy }));
+  for (const [n, i] of changed.entries()) result[i] = unsharedCopy(parts[i], replaced[n]);
+  return withParts(value, result);
+}
+
+/** Compares plain data. Unlike `differenceOf`, it builds no paths, and skips the pages that two tables share. */
+export function isEqual(one: unknown, other: unknown): boolean {
+  if (Object.is(one, other)) return true;
+  if (!isContainer(one) || !isContainer(other)) return differenceOf(one, other) === null;
+  if (Object.getPrototypeOf(one) !== Object.getPrototypeOf(other)) return false;
+  if (!Array.isArray(one) && !isEqual(Object.keys(one), Object.keys(other))) return false;
+  const parts = partsOf(one);
+  const others = partsOf(other);
+  return parts.length === others.length && parts.every((part, i) => isEqual(part, others[i]));
+}
