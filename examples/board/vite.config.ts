@@ -5,7 +5,8 @@ import { defineConfig } from 'vitest/config';
 export default defineConfig(({ mode }) => ({
   plugins: [
     // A production build runs the frozen rules in releases/, and fails if src/board.ts has changed since.
-    releases('src/board.ts'),
+    // With `strict`, a deployment also needs a first release, and every release that the live site has.
+    releases('src/board.ts', { strict: true }),
     react(),
     // Adds a service worker, which opens the page when the network fails or hangs.
     offline(),

@@ -1,7 +1,7 @@
 /** What Git knows about a folder of releases. Without Git or a repository, it knows nothing. */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { pathFrom } from './refusal.ts';
 
 /** Runs a command on a path, which may have been deleted. Returns the output; null if the command failed. */
@@ -45,3 +45,15 @@ export function commitState(folder: string): 'committed' | 'uncommitted' | 'igno
 
 export const isShallow = (folder: string): boolean =>
   git(folder, 'rev-parse', '--is-shallow-repository')?.startsWith('true') === true;
+
+/** Returns the newest content of a file on any branch, also if it was deleted since; null if no commit has it. */
+export function lastCommittedText(file: string): string | null {
+  const commit = git(file, 'log', '--all', '--full-history', '-1', '--diff-filter=AM', '--format=%H')?.trim();
+  return commit ? git(file, 'show', `${commit}:./${basename(file)}`) : null;
+}
+
+/** Updates the remote-tracking branches, if there is a remote that answers. */
+export function fetchBranches(cwd: string): void {
+  const env = { ...process.env, GIT_TERMINAL_PROMPT: '0' };
+  spawnSync('git', ['fetch', '--quiet'], { cwd, env, stdio: 'ignore', timeout: 15_000 });
+}

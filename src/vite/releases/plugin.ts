@@ -1,7 +1,7 @@
 /** `releases`: the Vite plugin for `flotilla release`. Its checks load only when a build starts. */
-import { callOptions, text, validator } from '../../arguments.ts';
-import type { Transform } from './released-build.ts';
-import { defaultSettings, pluginName, type ReleaseSettings, type ViteConfig } from './settings.ts';
+import { callOptions, flag, invalid, text, validator } from '../../arguments.ts';
+import type { Asset, PreparedBuild } from './released-build.ts';
+import { defaultSettings, isSiteUrl, pluginName, type ReleaseSettings, type ViteConfig } from './settings.ts';
 
 /** Options of `releases`. */
 export interface ReleasesOptions {
@@ -25,6 +25,7 @@ export interface ReleasesPlugin {
 
 interface BuildContext {
   resolve(specifier: string, importer: string): Promise<{ readonly id: string } | null>;
+  emitFile(file: Asset): unknown;
 }
 
 const validatePath = text(4096);
@@ -34,33 +35,33 @@ const validateOptions = callOptions<ReleasesOptions>({
     (given) => typeof given === 'string' && /^[\p{ID_Continue}$]+$/u.test(given),
   ),
   folder: validatePath,
-  strict: validator('true or false', (given) => typeof given === 'boolean'),
-  site: validator(
-    'a URL such as https://example.com',
-    (given) => typeof given === 'string' && /^https?:\/\//.test(given) && URL.canParse(given),
-  ),
+  strict: flag,
+  site: validator('a URL such as https://example.com', isSiteUrl),
 });
 
-function createPlugin(settings: ReleaseSettings): ReleasesPlugin {
+function createPlugin(settings: ReleaseSettings, isWorker = false): ReleasesPlugin {
   let config: ViteConfig;
-  let transform: Transform;
+  let build: PreparedBuild;
   const plugin = {
     name: pluginName,
     api: settings,
     apply: 'build',
     enforce: 'pre',
     // Vite bundles Web Workers with plugins of their own.
-    config: () => ({ worker: { plugins: () => [createPlugin(settings)] } }),
+    config: () => ({ worker: { plugins: () => [createPlugin(settings, true)] } }),
     configResolved(resolved: ViteConfig): void {
       config = resolved;
     },
     async buildStart(this: BuildContext): Promise<void> {
       const { prepareBuild } = await import('./released-build.ts');
-      transform = await prepareBuild(config, settings, async (...given) => (await this.resolve(...given))?.id);
+      build = await prepareBuild(config, settings, async (...given) => (await this.resolve(...given))?.id, isWorker);
     },
     transform(code: string, id: string): object | null {
-      const edited = transform(code, id);
+      const edited = build.transform(code, id);
       return edited === null ? null : { code: edited, map: null };
+    },
+    generateBundle(this: BuildContext): void {
+      for (const asset of build.assets) this.emitFile(asset);
     },
   };
   return plugin;
@@ -69,7 +70,7 @@ function createPlugin(settings: ReleaseSettings): ReleasesPlugin {
 /**
  * Returns a plugin that builds a machine from the releases that `flotilla release` has frozen. The build fails for
  * unreleased rules, an edited release or a changed package. The dev server, Vitest and a build with `--mode test` run
- * the working file, as does a build before the first release.
+ * the working file, as does a build before the first release, unless `strict` refuses that as a deployment.
  * @param file the module that defines the machine, relative to Vite's root
  * @throws RaftError INVALID_ARGUMENT
  */
@@ -80,5 +81,6 @@ export function releases(file: string, options: ReleasesOptions = {}): ReleasesP
     strict,
     site,
   } = validateOptions(options);
+  if (site !== undefined && strict !== true) throw invalid('`site` needs `strict: true`');
   return createPlugin({ file: validatePath(file, 'file'), export: name, folder, strict, site });
 }

@@ -1,16 +1,32 @@
 /** Decides which machine a build gets, and puts that in the place of the working one. */
 import { basename, resolve } from 'node:path';
+import { buildKind, type BuildKind } from './build-kind.ts';
 import { checkRules } from './check.ts';
+import { checkLiveSites, checkTypes } from './deployment-checks.ts';
 import { releaseFunction } from './index-file.ts';
+import { releaseListOf } from './live-site.ts';
 import { Refusal, releaseCommand, shown } from './refusal.ts';
+import { listFile } from './release-list.ts';
 import { fingerprintOf } from './release.ts';
-import type { ReleaseSettings, ViteConfig } from './settings.ts';
+import { type ReleaseSettings, strictSettingsIn, type ViteConfig } from './settings.ts';
 import { quoted } from './source-module.ts';
 import { applyEdits, exportedConstants, parseScript } from './syntax.ts';
 import { firstIdOf, realPath, type ViteResolver, WorkingRules } from './working-rules.ts';
 
 /** Returns the new source of a module; null if it is not that of the machine. */
-export type Transform = (code: string, id: string) => string | null;
+type Transform = (code: string, id: string) => string | null;
+
+export interface Asset {
+  readonly type: 'asset';
+  readonly fileName: string;
+  readonly source: string;
+}
+
+export interface PreparedBuild {
+  readonly transform: Transform;
+  /** The files to add to the build. */
+  readonly assets: readonly Asset[];
+}
 
 interface Replacement {
   /** Is appended to the module, where it moves no line. */
@@ -30,9 +46,10 @@ function releasedMachine(variable: string, name: string, index: string): Replace
 /**
  * Returns the working machine as a first release. Should such a build be deployed, existing groups halt instead of
  * running it, and new groups record a fingerprint that the same source still gets later.
+ * @param rules an expression that derives the machine from `rules`
  */
-function unreleasedMachine(variable: string, id: string): Replacement {
-  const call = `release(rules, ${Number.parseInt(id)}, ${quoted(fingerprintOf(id))})`;
+function unreleasedMachine(variable: string, id: string, rules = 'rules'): Replacement {
+  const call = `release(${rules}, ${Number.parseInt(id)}, ${quoted(fingerprintOf(id))})`;
   return {
     declarations: [
       `import { defineMachine as ${variable}Define } from 'flotilla';`,
@@ -46,7 +63,14 @@ function unreleasedMachine(variable: string, id: string): Replacement {
   };
 }
 
-async function chooseMachine(config: ViteConfig, working: WorkingRules): Promise<Replacement> {
+/** Returns the working machine under a name of its own, so it opens only groups that the same rules have created. */
+function previewMachine(variable: string, id: string): Replacement {
+  // A name has at most 128 characters.
+  const name = `rules.name.slice(0, 100) + ${quoted(` (preview ${fingerprintOf(id)})`)}`;
+  return unreleasedMachine(variable, id, `{ definedBy: rules.definedBy && { ...rules.definedBy, name: ${name} } }`);
+}
+
+async function chooseMachine(config: ViteConfig, working: WorkingRules, kind: BuildKind): Promise<Replacement> {
   const variable = `flotillaRelease_${working.export}`;
   const isTest = config.mode === 'test';
   if (isTest && resolve(config.root, config.build.outDir) === resolve(config.root, 'dist')) {
@@ -55,10 +79,21 @@ async function chooseMachine(config: ViteConfig, working: WorkingRules): Promise
       'Add --outDir test-results/site to this command, and to `vite preview`.',
     );
   }
-  const checked = isTest ? null : await checkRules(working);
+  const checked = isTest || kind === 'preview' ? null : await checkRules(working);
   if (checked !== null) return releasedMachine(variable, working.export, checked.index);
+  if (kind === 'production') {
+    throw new Refusal(
+      `This build is a deployment, but ${shown(working.file)} has no release, so its next edit would halt every group.`,
+      `Run ${releaseCommand} on your computer, and commit the result.`,
+      'If this is the build of a pull request, set the variable FLOTILLA_BUILD=preview.',
+    );
+  }
 
   const id = firstIdOf(working.export, await working.trace());
+  if (kind === 'preview') {
+    config.logger.warn(`flotilla: this build is a preview of the rules ${id}. It cannot open the live site's groups.`);
+    return previewMachine(variable, id);
+  }
   const remedy = isTest ? 'Build without --mode test' : `Run ${releaseCommand} first`;
   config.logger.warn(
     `flotilla: this build is not for deployment, because it has the unreleased rules ${id}. ${remedy}.`,
@@ -68,15 +103,34 @@ async function chooseMachine(config: ViteConfig, working: WorkingRules): Promise
 
 /**
  * @param resolveInPlugins resolves an import that Vite's own resolver does not know
+ * @param isWorker whether this is the bundle of a Web Worker, inside the page's build
  * @throws Refusal
  */
 export async function prepareBuild(
   config: ViteConfig,
   settings: ReleaseSettings,
   resolveInPlugins: ViteResolver,
-): Promise<Transform> {
+  isWorker = false,
+): Promise<PreparedBuild> {
   const working = new WorkingRules(config, settings, resolveInPlugins);
-  const replacement = await chooseMachine(config, working);
+  const isStrict = settings.strict === true && config.mode !== 'test';
+  const kind = isStrict ? buildKind(process.env) : 'local';
+  // One plugin checks and publishes the list for all machines.
+  const ownsList = isStrict && !isWorker && strictSettingsIn(config)[0]?.folder === settings.folder;
+
+  // The site comes first, because a stale checkout must pull before it releases.
+  if (kind === 'production' && ownsList) await checkLiveSites(config);
+  const replacement = await chooseMachine(config, working, kind);
+  if (kind === 'production' && !isWorker) checkTypes(config, settings);
+
+  const source = ownsList && kind !== 'preview' ? releaseListOf(config) : null;
+  return {
+    transform: replaceMachine(working, replacement),
+    assets: source === null ? [] : [{ type: 'asset', fileName: listFile, source }],
+  };
+}
+
+function replaceMachine(working: WorkingRules, replacement: Replacement): Transform {
   const name = basename(working.file).toLowerCase();
   return (code, id) => {
     // With `?raw`, `?url` or `?worker`, the module is not the file's code.

@@ -1,0 +1,40 @@
+/** What the build of a deployment checks beyond any other build: the live site, and the types. */
+import { spawnSync } from 'node:child_process';
+import { dirname, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { checkSite, liveSites, unknownSiteWarning } from './live-site.ts';
+import { Refusal } from './refusal.ts';
+import type { ReleaseSettings, ViteConfig } from './settings.ts';
+
+/** The package's `bin`, relative to this module in the package. */
+const commandFile = '../../node/cli.js';
+
+/** Returns the target of the `flotilla deploy` that has started this build, if any. */
+const deployTarget = (): string | undefined => process.env.FLOTILLA_DEPLOY_TARGET;
+
+/** @throws Refusal */
+export async function checkLiveSites(config: ViteConfig): Promise<void> {
+  const sites = liveSites(config, process.env, deployTarget());
+  if (sites.length === 0 && deployTarget() === undefined) config.logger.warn(`flotilla: ${unknownSiteWarning}`);
+  for (const site of sites) await checkSite(config, process.env, site);
+}
+
+/**
+ * Runs `flotilla release --check`, because Vite reads no types. `flotilla deploy` has already compared them.
+ * @throws Refusal
+ */
+export function checkTypes({ root, configFile, logger }: ViteConfig, settings: ReleaseSettings): void {
+  if (deployTarget() !== undefined) return;
+  if (configFile === undefined) {
+    logger.warn('flotilla: Not checked: whether the types have changed, because Vite has no configuration file.');
+    return;
+  }
+  const command = fileURLToPath(new URL(commandFile, import.meta.url));
+  const machine = [resolve(root, settings.file), '--export', settings.export, '--config', configFile];
+  // After `vite build FOLDER`, the root is neither the current directory nor named in the configuration.
+  const cwd = resolve(dirname(configFile)) === resolve(root) ? root : process.cwd();
+  const ended = spawnSync(process.execPath, [command, 'release', '--check', ...machine], { cwd, encoding: 'utf8' });
+  if (ended.error) throw ended.error;
+  if (ended.status !== 0) throw new Refusal(ended.stderr.trim() || '`flotilla release --check` has failed.');
+  for (const line of ended.stdout.match(/^Not checked.*/gm) ?? []) logger.warn(`flotilla: ${line}`);
+}
