@@ -2,8 +2,11 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { writeLines } from '../../../signaling-server/operations/output.ts';
+import type { Variables } from '../../../src/vite/releases/build-kind.ts';
 import { Refusal } from '../../../src/vite/releases/refusal.ts';
+import { strictSettingsIn } from '../../../src/vite/releases/settings.ts';
 import { buildSteps, installed, type Step, typeCheckSteps } from './project-steps.ts';
+import { StrictDeployment } from './strict-deployment.ts';
 import { refuseSwallowedOptions } from './swallowed-options.ts';
 import { chooseWrangler } from './wrangler-version.ts';
 
@@ -13,12 +16,12 @@ const env = { ...process.env };
 const release = (...options: readonly string[]): Step => installed('flotilla', 'release', ...options);
 
 /** Runs steps until one fails, and returns its exit status, or 0. */
-function run(steps: readonly Step[], stdio: 'inherit' | 'ignore' = 'inherit'): number {
+function run(steps: readonly Step[], variables: Variables = {}, stdio: 'inherit' | 'ignore' = 'inherit'): number {
   // On Windows, npm and npx are .cmd files that only a shell can start.
   const shell = process.platform === 'win32';
   for (const [command, ...args] of steps) {
     const words = shell ? args.map((arg) => `"${arg.replaceAll('"', '""')}"`) : args;
-    const { status, error } = spawnSync(command, words, { stdio, shell, env });
+    const { status, error } = spawnSync(command, words, { stdio, shell, env: { ...env, ...variables } });
     if (error) throw new Error(`Could not start ${command}. Check that npm is installed.`, { cause: error });
     if (status !== 0) return status ?? 1;
   }
@@ -35,11 +38,21 @@ async function hasReleases(): Promise<boolean> {
   }
 }
 
+/** Returns null if no machine has the option `strict`. */
+async function strictDeployment(args: readonly string[]): Promise<StrictDeployment | null> {
+  const { ViteProject } = await import('../release/vite-project.ts');
+  // If the project does not load, the step `flotilla release` fails and says why.
+  const project = await ViteProject.open(undefined).catch(() => null);
+  await project?.close();
+  if (project === null || strictSettingsIn(project.config).length === 0) return null;
+  return new StrictDeployment(project.config, args, env);
+}
+
 async function dryRun(publishing: readonly Step[]): Promise<number> {
   const status = run([release('--dry-run')]);
   if (status !== 0) return status;
-  const canBuild = run([release('--check')], 'ignore') === 0 || !(await hasReleases());
-  if (canBuild) return run(publishing);
+  const canBuild = run([release('--check')], {}, 'ignore') === 0 || !(await hasReleases());
+  if (canBuild) return run(publishing, { FLOTILLA_BUILD: 'local' });
   const reason = 'changed rules are built only after their release';
   writeLines(process.stdout, `This dry run ends without Wrangler, because ${reason}.`);
   return 0;
@@ -54,12 +67,16 @@ async function runSteps(args: readonly string[]): Promise<number> {
 
   const publishing = [...buildSteps(args), wrangler];
   if (isDryRun) return dryRun(publishing);
-  return run([
-    ...typeCheckSteps(), // a release is permanent, so code that does not compile must not become one
-    release(),
-    ...publishing,
-    release('--check'), // repeats the reminder to commit, below Wrangler's output
-  ]);
+
+  // A release is permanent, so neither a stale checkout nor code that does not compile must become one.
+  const strict = await strictDeployment(args);
+  await strict?.check();
+  const released = run([...typeCheckSteps(), release()], strict?.isUnattended ? { CI: 'true' } : {});
+  if (released !== 0) return released;
+
+  const published = strict === null ? run(publishing) : strict.publish((variables) => run(publishing, variables));
+  if (published !== 0) return published;
+  return run([release('--check')]); // repeats the reminder to commit, below Wrangler's output
 }
 
 /** Deploys the project with these arguments for Wrangler, and returns the exit status. */
