@@ -1,4 +1,5 @@
 /** What must hold before releases are built or run. Nothing here writes a file. */
+import { checkClassOptions } from './compiler-options.ts';
 import { draftFiles, readHistory } from './history.ts';
 import { indexFiles, isIndexCurrent } from './index-file.ts';
 import { type InstalledPackages, packageNameOf } from './packages.ts';
@@ -57,7 +58,8 @@ export async function checkFolder(folder: string, installed: InstalledPackages):
 export async function checkRules(working: WorkingRules): Promise<Checked | null> {
   const checked = await checkFolder(working.folder, working.installed);
   if (checked === null) return null;
-  for (const { folder, packageImports } of checked.releases) {
+  for (const { folder, packageImports, classOptions } of checked.releases) {
+    await checkClassOptions(working.config, folder, classOptions);
     for (const specifier of packageImports) working.refuseAlias(specifier, folder);
   }
   for (const file of draftFiles(working.folder).values()) {

@@ -7,8 +7,20 @@ import { indexMark } from './settings.ts';
 import { quoted } from './source-module.ts';
 import { isTypeScript, parseScript, readText } from './syntax.ts';
 
-/** Keeps compilers and linters away from a file that nobody may correct. */
-export const generatedHeader = (sentence: string): string => `// ${sentence}\n// @ts-nocheck\n/* eslint-disable */\n`;
+/**
+ * Keeps compilers and linters away from a file that nobody may correct. Oxlint obeys ESLint's comment.
+ * `eslint --fix` deletes a comment that suppresses nothing, so `max-lines` gives it something to suppress.
+ */
+export const generatedHeader = (sentence: string): string => `/* eslint-disable */
+// ${sentence}
+/* eslint max-lines: ["warn", 1] */
+// biome-ignore-all lint: generated
+// biome-ignore-all assist: generated
+// biome-ignore-all format: generated
+// organize-imports-ignore
+// @ts-nocheck
+
+`;
 
 export const conversionNames: readonly string[] = ['migrate', 'migrateCommand', 'revertCommand'];
 

@@ -4,6 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import type { ClassOptions } from './compiler-options.ts';
 import { digestOf, sortedEntries } from './digest.ts';
 import { type ModuleGraph, type Resolver, traceModules } from './module-graph.ts';
 import { aliasOf, digestOfPackage, packageNameOf, type PackageRecord } from './packages.ts';
@@ -23,6 +24,8 @@ export interface ReleaseRecord {
   readonly parents: readonly { readonly id: string; readonly conversions?: string }[];
   /** By the name that the rules imported. */
   readonly packages: Readonly<Record<string, PackageRecord>>;
+  /** No part of the fingerprint. Releases of 0.8.0 lack it. */
+  readonly classOptions?: ClassOptions;
 }
 
 /** The code of a release, in the working files or in its folder. */

@@ -2,6 +2,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { firstReleaseVersion } from '../../machine/releases/fingerprint.ts';
+import type { CompilerConfig } from './compiler-options.ts';
 import { sortedEntries } from './digest.ts';
 import { type ModuleGraph, type Resolver, type Target, traceModules } from './module-graph.ts';
 import { findOutsideInput } from './outside-input.ts';
@@ -40,6 +41,7 @@ export class WorkingRules implements Resolver {
   /** The folder of the releases. */
   readonly folder: string;
   readonly installed: InstalledPackages = new InstalledPackages();
+  readonly config: CompilerConfig;
   readonly #resolveInVite: ViteResolver;
   readonly #aliases: ViteConfig['resolve']['alias'];
 
@@ -54,6 +56,7 @@ export class WorkingRules implements Resolver {
     this.folder = realPath(resolve(config.root, settings.folder));
     const resolveItself = config.createResolver();
     this.#resolveInVite = async (...given) => (await resolveItself(...given)) ?? resolveInPlugins(...given);
+    this.config = config;
     this.#aliases = config.resolve.alias;
   }
 

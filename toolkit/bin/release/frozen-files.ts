@@ -16,6 +16,8 @@ import {
 import { readModule, type SourceModule, withSpecifiers } from '../../../src/vite/releases/source-module.ts';
 import { isScript, nameOf } from '../../../src/vite/releases/syntax.ts';
 import { packagesOf, type WorkingRules } from '../../../src/vite/releases/working-rules.ts';
+import { freezeOptions } from './frozen-options.ts';
+import { biomeConfig, hasSortableKeys, protectFromHooks } from './hook-protection.ts';
 
 /** A release that has not been written yet. */
 export interface Candidate extends ReleaseCode {
@@ -36,7 +38,9 @@ export const frozenHeader: string = generatedHeader(
 );
 
 /** Names that tools would take for the configuration of the folder. */
-const reservedNames = [recordFile, 'package.json', 'tsconfig.json', 'jsconfig.json'];
+const reservedNames = [recordFile, 'package.json', 'tsconfig.json', 'jsconfig.json', 'biome.json'];
+
+const jsonText = (value: object): string => `${JSON.stringify(value, null, 2)}\n`;
 
 /** Gives each file a name that differs from the others in more than case. */
 function nameFiles(paths: Iterable<string>): (path: string) => string {
@@ -104,8 +108,13 @@ export async function freezeFiles(working: WorkingRules, candidate: Candidate): 
   const files = new Map<string, string>();
   for (const [path, { module, targets }] of linked) {
     const text = withSpecifiers(module, (specifier) => specifierOf(targets.get(specifier)) ?? specifier);
-    files.set(nameOfFile(path), isScript(path) ? frozenHeader + text : text);
+    files.set(nameOfFile(path), isScript(path) ? frozenHeader + protectFromHooks(text, path) : text);
   }
+  if ([...files].some((copy) => hasSortableKeys(...copy))) files.set('biome.json', jsonText(biomeConfig));
+  const copies = new Map([...linked].map(([path, { module }]) => [nameOfFile(path), module]));
+  const { configs, classOptions } = await freezeOptions(working, copies);
+  for (const [name, config] of configs) files.set(name, jsonText(config));
+
   const parents = candidate.parents.map((id) => {
     const path = conversions.get(id)?.entry.path;
     return path === undefined ? { id } : { id, conversions: nameOfFile(path) };
@@ -119,7 +128,8 @@ export async function freezeFiles(working: WorkingRules, candidate: Candidate): 
     export: working.export,
     parents,
     packages,
+    ...(Object.keys(classOptions).length > 0 && { classOptions }),
   };
-  files.set(recordFile, `${JSON.stringify(record, null, 2)}\n`);
+  files.set(recordFile, jsonText(record));
   return { id: idOf(record, candidate), record, files };
 }

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { findPackage } from '../../../src/vite/releases/packages.ts';
+import { importVite } from '../../../src/vite/releases/compiler-options.ts';
 import { pathFrom, Refusal, releaseCommand, shown } from '../../../src/vite/releases/refusal.ts';
 import {
   defaultSettings,
@@ -47,13 +47,12 @@ export class ViteProject {
   #server: Promise<ViteServer> | null = null;
 
   static async open(configFile: string | undefined): Promise<ViteProject> {
-    const folder = findPackage('vite', process.cwd());
-    if (folder === null) {
+    const vite = (await importVite(process.cwd())) as Vite | null;
+    if (vite === null) {
       throw new Refusal(
         'Vite is not installed here. Run `npm install` in the folder of a Vite project, and try again.',
       );
     }
-    const vite = (await import(/* @vite-ignore */ pathToFileURL(join(folder, 'dist/node/index.js')).href)) as Vite;
     const config = await vite.resolveConfig({ configFile, logLevel: 'error' }, 'build', 'production', 'production');
     return new ViteProject(vite, config);
   }
