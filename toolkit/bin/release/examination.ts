@@ -2,8 +2,18 @@
 import { Refusal, releaseCommand, shown } from '../../../src/vite/releases/refusal.ts';
 import type { Release } from '../../../src/vite/releases/release.ts';
 import type { WorkingRules } from '../../../src/vite/releases/working-rules.ts';
-import { describeNeeds, draftPath, type Needs, writeDraft } from './draft.ts';
+import {
+  accountedMark,
+  describeGap,
+  describeNeeds,
+  draftPath,
+  type Needs,
+  releaseOf,
+  unaskedGaps,
+  writeDraft,
+} from './draft.ts';
 import type { FrozenFiles } from './frozen-files.ts';
+import type { Gap } from './migration-gaps.ts';
 import { compareInitial, conversionProblems, evaluate, type Evaluated, hasHandwrittenStep } from './run-check.ts';
 import { checkTypes, type TypeFindings } from './type-check.ts';
 import type { ViteProject } from './vite-project.ts';
@@ -15,24 +25,41 @@ export interface Examination {
   readonly parents: readonly Release[];
   /** The existing files of conversions, by parent. */
   readonly drafts: ReadonlyMap<string, string>;
+  /** What the history asks for, by parent. */
+  readonly gaps: ReadonlyMap<string, readonly Gap[]>;
+  /** The parent of `--from`, whose draft skips migrations on purpose. */
+  readonly shortcut: Release | undefined;
   /** Whether the developer wants to write a conversion from every parent. */
   readonly wantsDrafts: boolean;
   readonly isDryRun: boolean;
 }
 
-const noFindings: TypeFindings = { state: [], commands: [], dropped: [], untyped: [], errors: [] };
+const noFindings: TypeFindings = { state: [], commands: [], dropped: [], other: [], untyped: [], errors: [] };
 const unique = (...lists: readonly (readonly string[])[]): string[] => [...new Set(lists.flat())];
 
 function needsOf({ machine }: Evaluated, step: Evaluated['steps'][number], types: TypeFindings): Needs {
   const { previous, conversions = {} } = step;
   const initial = compareInitial(previous.initial, machine.initial);
   const removed: readonly unknown[] = Array.isArray(conversions.removed) ? conversions.removed : [];
+  const inInitial = [...initial.unfit, ...initial.dropped];
   return {
     // `initial` can hold sample data, which a migrated state rightly lacks.
     state: unique(types.state, 'migrate' in conversions ? [] : initial.unfit),
     commands: types.commands,
     dropped: unique(types.dropped, initial.dropped).filter((path) => !removed.includes(path)),
+    mayBeStored: unique(types.state, types.commands, types.dropped).some((path) => !inInitial.includes(path)),
   };
+}
+
+/** Returns the gaps of a parent about which the developer has not been asked. */
+function openGaps({ gaps, drafts, shortcut }: Examination, parent: Release): Gap[] {
+  const unasked = (id: string, draft: string): Gap[] =>
+    id === shortcut?.id ? [] : unaskedGaps(draft, gaps.get(id) ?? []);
+  const own = drafts.get(parent.id);
+  if (own !== undefined) return unasked(parent.id, own);
+  // A draft from before the merge does more than catch up, so this parent lacks it too.
+  const older = [...drafts].filter(([id, draft]) => unasked(id, draft).length > 0);
+  return [...(gaps.get(parent.id) ?? []), ...older.map(([, file]): Gap => ({ kind: 'skipped', file }))];
 }
 
 export const uncheckedTypes = (reason: string): string =>
@@ -55,8 +82,10 @@ export async function examine(examination: Examination): Promise<string[]> {
     const found = findings[i] ?? noFindings;
     const needs = needsOf(evaluated, step, found);
     const draft = drafts.get(parent.id);
-    const problems = describeNeeds(needs);
+    const gaps = openGaps(examination, parent);
+    const problems = [...describeNeeds(needs), ...gaps.map(describeGap)];
     if (draft !== undefined) {
+      for (const id of unique(gaps.map(releaseOf))) problems.push(`Then name ${id} in the line "${accountedMark}".`);
       problems.push(...conversionProblems(step.previous, step.conversions ?? {}), ...found.errors);
     } else if (hasHandwrittenStep(step.previous, evaluated.machine)) {
       problems.push(`A release never calls the conversions in ${shown(working.file)}. Move them here.`);
@@ -67,7 +96,7 @@ export async function examine(examination: Examination): Promise<string[]> {
     const list = problems.map((problem) => `  - ${problem}`);
     if (draft !== undefined) return [`Correct ${path}:`, ...list];
     if (isDryRun) return [`A real run would write ${path}, for you to complete:`, ...list];
-    writeDraft(working, parent, needs);
+    writeDraft(working, parent, needs, gaps);
     return [`Complete ${path}${list.length > 0 ? ':' : '.'}`, ...list];
   });
   if (requests.length > 0) {

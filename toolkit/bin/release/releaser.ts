@@ -12,11 +12,12 @@ import {
   readHistory,
 } from '../../../src/vite/releases/history.ts';
 import type { ModuleGraph } from '../../../src/vite/releases/module-graph.ts';
-import { Refusal, releaseCommand, shown } from '../../../src/vite/releases/refusal.ts';
-import type { Release, ReleaseRecord } from '../../../src/vite/releases/release.ts';
+import { reasonOf, Refusal, releaseCommand, shown } from '../../../src/vite/releases/refusal.ts';
+import type { Release, ReleaseCode, ReleaseRecord } from '../../../src/vite/releases/release.ts';
 import { hasRules, type WorkingRules } from '../../../src/vite/releases/working-rules.ts';
+import { type ChangedTypes, changedTypes } from './changed-types.ts';
 import { isUnfinished } from './draft.ts';
-import { examine } from './examination.ts';
+import { type Examination, examine } from './examination.ts';
 import {
   refuseForeignIndex,
   removeIfEmpty,
@@ -26,6 +27,7 @@ import {
   writeRelease,
 } from './folder-writes.ts';
 import { freezeFiles } from './frozen-files.ts';
+import { migrationGaps } from './migration-gaps.ts';
 import { evaluate } from './run-check.ts';
 import type { ViteProject } from './vite-project.ts';
 
@@ -49,6 +51,8 @@ export class Releaser {
   readonly #working: WorkingRules;
   readonly #options: ReleaseOptions;
   readonly #say: Say;
+  /** The ids of the releases that this run has restored from Git. */
+  readonly #restored = new Set<string>();
 
   constructor(project: ViteProject, working: WorkingRules, options: ReleaseOptions, say: Say) {
     this.#project = project;
@@ -64,11 +68,8 @@ export class Releaser {
   async release(): Promise<void> {
     const working = this.#working;
     const { isCi, dryRun, draft, from } = this.#options;
-    const file = shown(working.file);
     if (isCi && !dryRun) {
-      const checked = await checkRules(working);
-      if (checked === null) throw notInCi(working.file);
-      this.#say(`${file} is released as ${checked.head.id}.`);
+      if (!(await this.check())) throw notInCi(working.file);
       return;
     }
 
@@ -77,12 +78,64 @@ export class Releaser {
     const [head, ...others] = history.heads;
     const isCurrent = head !== undefined && others.length === 0 && hasRules(head, working.export, rules);
     if (isCurrent && !dryRun) await this.#removeReleasedDrafts(head);
-    if (isCurrent && !draft && from === undefined && draftFiles(working.folder).size === 0) {
-      if (!dryRun) await writeIndex(working.folder, history.releases);
-      this.#say(`${file} is released as ${head.id}.`);
+    const isRequested = draft === true || from !== undefined || draftFiles(working.folder).size > 0;
+    if (!isCurrent || isRequested || (await this.#isOutdated(history, head, rules))) {
+      await this.#releaseNext(history, rules);
       return;
     }
-    await this.#releaseNext(history, rules);
+    if (!dryRun) await writeIndex(working.folder, history.releases);
+    this.#say(`${shown(working.file)} is released as ${head.id}.`);
+  }
+
+  /**
+   * Checks that the newest release has the working rules, and their types.
+   * @returns whether there is any release
+   * @throws Refusal
+   */
+  async check(): Promise<boolean> {
+    const checked = await checkRules(this.#working);
+    if (checked === null) return false;
+    await this.#checkTypes(checked.head);
+    this.#say(`${shown(this.#working.file)} is released as ${checked.head.id}.`);
+    return true;
+  }
+
+  /** Only warns without `strict`, because such a project may have built with other types for a long time. */
+  async #checkTypes(head: Release): Promise<void> {
+    const { file, isStrict } = this.#working;
+    const types = await changedTypes(this.#working, head).catch((error: unknown) => {
+      if (isStrict) throw error;
+      // For example, the checkout is read-only.
+      return { skipped: `the comparison failed (${reasonOf(error)})` };
+    });
+    const paths = this.#pathsIn(types);
+    if (paths.length === 0) return;
+    const problem = `The types in ${shown(file)} have changed since the release ${head.id}: ${paths.join(', ')}.`;
+    const advice = `Run ${releaseCommand} on your computer, and commit the result.`;
+    if (isStrict) throw new Refusal(problem, advice);
+    this.#say(`Warning: ${problem}`, advice);
+  }
+
+  #pathsIn(types: ChangedTypes): readonly string[] {
+    if ('paths' in types) return types.paths;
+    this.#say(`Not checked, because ${types.skipped}: whether the types have changed.`);
+    return [];
+  }
+
+  /** Returns whether the newest release needs a successor, although it has the code of the working rules. */
+  async #isOutdated({ releases }: History, head: Release, rules: ModuleGraph): Promise<boolean> {
+    if (this.#gaps(releases, [head], { rules, conversions: new Map() }).size > 0) return true;
+    if (this.#options.isCi && !this.#working.isStrict) {
+      // A dry run must not fail where the real one only warns.
+      await this.#checkTypes(head);
+      return false;
+    }
+    return this.#pathsIn(await changedTypes(this.#working, head)).length > 0;
+  }
+
+  #gaps(releases: readonly Release[], parents: readonly Release[], code: ReleaseCode): Examination['gaps'] {
+    const withSameRules = releases.filter((release) => hasRules(release, this.#working.export, code.rules));
+    return migrationGaps({ ...code, releases, parents, withSameRules, restored: this.#restored });
   }
 
   async #releaseNext({ releases, heads }: History, rules: ModuleGraph): Promise<void> {
@@ -106,6 +159,8 @@ export class Releaser {
       frozen,
       parents,
       drafts,
+      gaps: this.#gaps(releases, parents, { rules, conversions }),
+      shortcut: parents.find((parent) => !heads.includes(parent)),
       wantsDrafts,
       isDryRun,
     });
@@ -167,6 +222,7 @@ export class Releaser {
       if (!restoreFolder(join(folder, id), commit)) {
         throw new Refusal(`${path} was deleted. Run: git checkout ${commit} -- ${JSON.stringify(path)}`);
       }
+      this.#restored.add(id);
       this.#say(`Restored ${path} from Git, because groups may run that release.`);
     }
     return readHistory(folder);

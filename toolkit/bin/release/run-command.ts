@@ -1,6 +1,6 @@
 /** Runs `flotilla release` for each machine of a project, and prints the outcome. */
 import { writeLines } from '../../../signaling-server/operations/output.ts';
-import { checkFolder, checkRules } from '../../../src/vite/releases/check.ts';
+import { checkFolder } from '../../../src/vite/releases/check.ts';
 import { commitState, isShallow } from '../../../src/vite/releases/git.ts';
 import { InstalledPackages } from '../../../src/vite/releases/packages.ts';
 import { Refusal, releaseCommand, shown } from '../../../src/vite/releases/refusal.ts';
@@ -38,9 +38,7 @@ const noRelease = (folder: string): Refusal =>
 async function runFor(project: ViteProject, working: WorkingRules, options: CommandOptions, say: Say): Promise<void> {
   const releaser = new Releaser(project, working, { ...options, isCi: isCi() }, say);
   if (options.check) {
-    const checked = await checkRules(working);
-    if (checked === null) throw noRelease(working.folder);
-    say(`${shown(working.file)} is released as ${checked.head.id}.`);
+    if (!(await releaser.check())) throw noRelease(working.folder);
   } else if (options.adopt) {
     const adopted = await releaser.addRoot('adopted');
     say(...adoptionEdits(project, working, adopted));

@@ -61,6 +61,9 @@ type DroppedMember<A, B, Path extends string, Seen extends unknown[]> =
       : Dropped<A[K], Field<Counterpart<A, B>, K>, Join<Path, K>, Seen> }[Key<A>];
 type Field<B, K> = B extends unknown ? (K extends keyof B ? B[K] : never) : never;
 
+/** Where B allows data that A does not describe. */
+export type Grown<A, B, Path extends string> = Unfit<B, A, Path> | Dropped<B, A, Path>;
+
 /** Where T is any or unknown, so that nothing can be compared. */
 export type Untyped<T, Path extends string, Seen extends unknown[] = []> =
   unknown extends T ? Path : Visited<T, Seen> extends true ? never : UntypedMember<T, Path, [...Seen, T]>;

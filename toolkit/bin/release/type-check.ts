@@ -17,6 +17,8 @@ export interface TypeFindings {
   readonly commands: readonly string[];
   /** The fields of the old state that the new one lacks. */
   readonly dropped: readonly string[];
+  /** The differences that need no migration, such as a new optional field. */
+  readonly other: readonly string[];
   readonly untyped: readonly string[];
   /** The compiler's messages for the file of conversions. */
   readonly errors: readonly string[];
@@ -47,18 +49,21 @@ function schemaIn(text: string, file: string): string {
 /** Each assignment fails to compile, and its message lists the paths that a comparison has found. */
 function probeText({ record }: FrozenFiles, parents: readonly Release[]): string {
   const lines = [
-    "import type { AcceptedBy, CommandOf, Converted, Dropped, StateOf, Unfit, Untyped } from './.shapes.ts';",
+    "import type { AcceptedBy, CommandOf, Converted, Dropped, Grown, StateOf, Unfit, Untyped } from './.shapes.ts';",
     `import type { ${record.export} as next, flotillaSchema } from ${quoted(`./${record.file}`)};`,
     'type State = StateOf<typeof next>;',
+    'type Command = CommandOf<typeof next>;',
     'type Accepted = AcceptedBy<typeof next, typeof flotillaSchema>;',
   ];
   for (const [i, parent] of parents.entries()) {
     const file = record.parents[i]?.conversions;
     const old = `StateOf<typeof old${i}>`;
+    const oldCommand = `CommandOf<typeof old${i}>`;
     const comparisons = {
       state: `Unfit<Converted<Step${i}, 'migrate', ${old}>, State, 'state'>`,
-      commands: `Unfit<Converted<Step${i}, 'migrateCommand', CommandOf<typeof old${i}>>, Accepted, 'command'>`,
+      commands: `Unfit<Converted<Step${i}, 'migrateCommand', ${oldCommand}>, Accepted, 'command'>`,
       dropped: `Dropped<${old}, State, 'state'>`,
+      other: `Grown<${old}, State, 'state'> | Grown<${oldCommand}, Command, 'command'> | Dropped<${oldCommand}, Command, 'command'>`,
       untyped: `Untyped<${old}, 'state'> | Untyped<State, 'state'>`,
     };
     lines.push(
@@ -125,6 +130,7 @@ export async function checkTypes(folder: string, frozen: FrozenFiles, parents: r
       state: paths('state'),
       commands: paths('commands'),
       dropped: paths('dropped'),
+      other: paths('other'),
       untyped: paths('untyped'),
       errors,
     };
