@@ -1,5 +1,6 @@
 /** Runs `flotilla release` for each machine of a project, and prints the outcome. */
 import { writeLines } from '../../../signaling-server/operations/output.ts';
+import { isOnBuildHost, isSet } from '../../../src/vite/releases/build-kind.ts';
 import { checkFolder } from '../../../src/vite/releases/check.ts';
 import { commitState, isShallow } from '../../../src/vite/releases/git.ts';
 import { InstalledPackages } from '../../../src/vite/releases/packages.ts';
@@ -18,7 +19,8 @@ export interface CommandOptions extends Omit<ReleaseOptions, 'isCi'> {
   readonly config?: string;
 }
 
-const isCi = (): boolean => !['', '0', 'false'].includes(process.env.CI?.toLowerCase() ?? '');
+/** A host's build commits nothing, even if it sets `CI=false` to tolerate warnings. */
+const isCi = ({ isStrict }: WorkingRules): boolean => isSet(process.env.CI) || (isStrict && isOnBuildHost(process.env));
 
 function remindToCommit(folder: string, say: Say): void {
   const risk = 'Without these files, no later build can open the groups that run them.';
@@ -36,7 +38,7 @@ const noRelease = (folder: string): Refusal =>
   new Refusal(`${shown(folder)} has no release. Run ${releaseCommand} on your computer, and commit the result.`);
 
 async function runFor(project: ViteProject, working: WorkingRules, options: CommandOptions, say: Say): Promise<void> {
-  const releaser = new Releaser(project, working, { ...options, isCi: isCi() }, say);
+  const releaser = new Releaser(project, working, { ...options, isCi: isCi(working) }, say);
   if (options.check) {
     if (!(await releaser.check())) throw noRelease(working.folder);
   } else if (options.adopt) {
