@@ -22,8 +22,9 @@ const classOf = (table: object): typeof Table => table.constructor as typeof Tab
 
 function partsOf(value: unknown): readonly unknown[] {
   if (!isContainer(value)) return [];
-  if (isTable(value)) return classOf(value).pagesOf(value);
-  return Array.isArray(value) ? value : Object.values(value);
+  if (isTable(value)) return [...classOf(value).pagesOf(value)];
+  // V8 reads the elements of a frozen array much more slowly than those of a copy.
+  return Array.isArray(value) ? [...(value as unknown[])] : Object.values(value);
 }
 
 /** Returns a container of the same kind and with the same keys. */
@@ -43,19 +44,25 @@ export function unsharedCopy(value: unknown, earlier?: Copied): unknown {
   const parts = partsOf(value);
   const originals = partsOf(earlier?.original);
   const copies = partsOf(earlier?.copy);
-  /** The copies of the parts that have left their position. */
-  const unused = new Map<unknown, unknown>();
-  for (let i = 0; i < originals.length; i++) {
-    if (originals[i] !== parts[i] && isContainer(originals[i])) unused.set(originals[i], copies[i]);
-  }
   const result = [...parts];
+  // Most commands change one place, so the parts before and after it need no lookup.
+  let start = 0;
+  let end = parts.length;
+  let earlierEnd = originals.length;
+  for (; start < end && start < earlierEnd && Object.is(parts[start], originals[start]); start++)
+    result[start] = copies[start];
+  while (start < end && start < earlierEnd && Object.is(parts[end - 1], originals[earlierEnd - 1]))
+    result[--end] = copies[--earlierEnd];
+  /** The copies of the parts in between, by their originals. */
+  const unused = new Map<unknown, unknown>();
+  for (let i = start; i < earlierEnd; i++) {
+    if (isContainer(originals[i])) unused.set(originals[i], copies[i]);
+  }
   const changed: number[] = [];
-  for (let i = 0; i < parts.length; i++) {
-    const part = parts[i];
-    if (typeof part !== 'object') continue;
-    result[i] = part === originals[i] ? copies[i] : unused.get(part);
-    if (result[i] === undefined) changed.push(i);
-    else unused.delete(part);
+  for (let i = start; i < end; i++) {
+    if (typeof parts[i] !== 'object') continue;
+    result[i] = unused.get(parts[i]);
+    if (!unused.delete(parts[i])) changed.push(i);
   }
   // A changed part probably derives from the next one that has disappeared. A wrong guess only costs time.
   const replaced = [...unused].map(([original, copy]) => ({ original, copy }));
@@ -71,5 +78,7 @@ export function isEqual(one: unknown, other: unknown): boolean {
   if (!Array.isArray(one) && !isEqual(Object.keys(one), Object.keys(other))) return false;
   const parts = partsOf(one);
   const others = partsOf(other);
-  return parts.length === others.length && parts.every((part, i) => isEqual(part, others[i]));
+  return (
+    parts.length === others.length && parts.every((part, i) => Object.is(part, others[i]) || isEqual(part, others[i]))
+  );
 }
