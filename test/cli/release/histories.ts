@@ -21,7 +21,7 @@ function conversionsOf(folder: string, drafts: Drafts): Map<string, ModuleGraph>
 }
 
 export class MemoryHistory {
-  readonly restored = new Set<string>();
+  readonly restored: Set<string> = new Set();
   readonly #releases: PastRelease[] = [];
 
   add(id: string, source: string, parents: readonly string[] = [], drafts: Drafts = {}): this {

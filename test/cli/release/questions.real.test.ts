@@ -115,3 +115,16 @@ test('a new shape in the types needs a release, which only a strict check enforc
   await project.release();
   expect(await project.release('--check')).toContain('is released as 1003-');
 });
+
+test('a comment is no new shape, also beside types that differ between two copies', fullTier, async () => {
+  const card = `import type { Table } from 'flotilla';
+    declare const brand: unique symbol;
+    enum Rank { Low, High }
+    enum Kind { Note = 'note' }
+    type Part = { rank: Rank; link?: never } | { link: string } | [Kind, Date];
+    export interface Card { id: string & { [brand]: true }; parts: Part[]; below: Card[]; byId: Table<string, Part>; more: unknown }`;
+  const project = new ToolProject({ 'src/board.ts': cards, 'src/card.ts': card });
+  await project.release();
+  project.edit('src/card.ts', 'export', '/** A card. */ export');
+  expect(await project.release()).toMatch(/^src\/board.ts is released as 1001-/);
+});

@@ -41,8 +41,8 @@ class Team {
   constructor(seed: number, ignored?: string) {
     this.#random = seededRandom(seed);
     this.#ignored = ignored;
-    this.#release({ cash: 1, debt: 1, limit: 1000 }, []);
-    while (this.made.length < 16) this.#step();
+    this.made.push(this.#release({ cash: 1, debt: 1, limit: 1000 }, []));
+    while (this.made.length < 16) this.made.push(this.#step());
   }
 
   #pick<Item>(items: readonly Item[]): Item {
@@ -51,7 +51,7 @@ class Team {
     return item;
   }
 
-  #step(): void {
+  #step(): Made {
     const head = this.#pick(this.made.slice(-4));
     const fresh = this.made.length + 1;
     const rules = { ...head.rules };
@@ -81,7 +81,7 @@ class Team {
     }
   }
 
-  #release(rules: Rules, parents: readonly Made[], wantsDraft = false): void {
+  #release(rules: Rules, parents: readonly Made[], wantsDraft = false): Made {
     const id = String(this.made.length).padStart(10, '0');
     const ids = parents.map((parent) => parent.id);
     const gaps = this.#history.gaps(sourceOf(rules), ids);
@@ -107,7 +107,7 @@ class Team {
       merges,
     });
     this.#history.add(id, sourceOf(rules), ids, drafts);
-    this.made.push({ id, rules, parents, machine });
+    return { id, rules, parents, machine };
   }
 }
 
