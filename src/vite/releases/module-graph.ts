@@ -27,6 +27,8 @@ export interface ModuleGraph {
   /** Includes the entry. */
   readonly modules: readonly SourceModule[];
   readonly packages: readonly Extract<Target, { kind: 'package' }>[];
+  /** What each module imports, by specifier. */
+  readonly targets: ReadonlyMap<SourceModule, ReadonlyMap<string, Target>>;
   readonly digest: string;
 }
 
@@ -38,16 +40,13 @@ export function targetOf(resolver: Resolver, specifier: string, importer: string
 /** Returns the path of a file in a release, relative to the folder of all releases. */
 export const releasedName = (path: string): string => `${basename(dirname(path))}/${basename(path)}`;
 
-/**
- * @param inspect called with each module before its imports are followed
- * @throws Refusal
- */
+/** @throws Refusal */
 export async function traceModules(
   path: string,
   resolver: Resolver,
-  inspect?: (module: SourceModule) => void,
+  read: (path: string) => SourceModule = readModule,
 ): Promise<ModuleGraph> {
-  const entry = readModule(path);
+  const entry = read(path);
   const modules = [entry];
   const packages: Extract<Target, { kind: 'package' }>[] = [];
   const numbers = new Map([[path, 0]]);
@@ -62,21 +61,25 @@ export async function traceModules(
         packages.push(target);
         return target.name + target.subpath;
       case 'file': {
-        const number = numbers.get(target.path) ?? modules.push(readModule(target.path)) - 1;
+        const number = numbers.get(target.path) ?? modules.push(read(target.path)) - 1;
         numbers.set(target.path, number);
         return number;
       }
     }
   }
 
+  const targets = new Map<SourceModule, Map<string, Target>>();
   const hashed: unknown[] = [];
   for (const module of modules) {
-    inspect?.(module);
+    const resolved = new Map<string, Target>();
+    targets.set(module, resolved);
     const links: unknown[] = [];
     for (const { local, imported, specifier } of module.code.links) {
-      links.push([local, imported, identify(await targetOf(resolver, specifier, module.path), specifier)]);
+      const target = await targetOf(resolver, specifier, module.path);
+      resolved.set(specifier, target);
+      links.push([local, imported, identify(target, specifier)]);
     }
     hashed.push([links, module.code.statements]);
   }
-  return { entry, modules, packages, digest: digestOf(hashed) };
+  return { entry, modules, packages, targets, digest: digestOf(hashed) };
 }
