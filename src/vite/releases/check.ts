@@ -1,25 +1,48 @@
 /** What must hold before releases are built or run. Nothing here writes a file. */
 import { checkClassOptions } from './compiler-options.ts';
+import { dirname } from 'node:path';
 import { draftFiles, readHistory } from './history.ts';
 import { indexFiles, isIndexCurrent } from './index-file.ts';
 import { type InstalledPackages, packageNameOf } from './packages.ts';
+import { reachedCode } from './reached-code.ts';
 import { Refusal, releaseCommand, shown } from './refusal.ts';
 import { recordedPackage, type Release } from './release.ts';
 import { hasRules, type WorkingRules } from './working-rules.ts';
 
 const advice = `Run ${releaseCommand} on your computer, and commit the result.`;
 
+/** Returns whether a package's code can affect a release, or a later one that imports its files. */
+function needsPackage(release: Release, name: string, releases: readonly Release[]): boolean {
+  const graphs = releases.flatMap(({ rules, conversions }) => [rules, ...conversions.values()]);
+  const imported = graphs.flatMap(({ targets }) => [...targets.values()]).flatMap((it) => [...it.values()]);
+  if (imported.some((it) => it.kind === 'released' && dirname(it.path) === release.folder)) return true;
+  const conversions = [...release.conversions.values()].map((graph) => reachedCode(graph, '*'));
+  const externals = [reachedCode(release.rules, release.export), ...conversions].flatMap((it) => it.externals);
+  return externals.some(({ target }) => target.kind === 'package' && target.name === name);
+}
+
 /**
  * Returns the imports of a release that must change, because a package is now installed under another name.
+ * @param releases those that may import its files
  * @throws Refusal if the code of a package is not installed
  */
-export function outdatedImports(release: Release, installed: InstalledPackages): ReadonlyMap<string, string> {
+export function outdatedImports(
+  release: Release,
+  installed: InstalledPackages,
+  releases: readonly Release[] = [],
+): ReadonlyMap<string, string> {
   const changes = new Map<string, string>();
   for (const specifier of release.packageImports) {
     const imported = packageNameOf(specifier) ?? specifier;
     const entry = recordedPackage(release, imported);
-    const name = entry && installed.nameFor(...entry, release.folder, `The release ${release.id}`);
-    if (name !== undefined && name !== imported) changes.set(imported, name);
+    if (entry === undefined) continue;
+    try {
+      const name = installed.nameFor(...entry, release.folder, `The release ${release.id}`);
+      if (name !== imported) changes.set(imported, name);
+    } catch (error) {
+      // Any version will do for code that never runs.
+      if (!(error instanceof Refusal) || needsPackage(release, entry[0], releases)) throw error;
+    }
   }
   return changes;
 }
@@ -41,7 +64,7 @@ export async function checkFolder(folder: string, installed: InstalledPackages):
   const [head, ...others] = heads;
   if (head === undefined) return null;
   for (const release of releases) {
-    const [changed] = outdatedImports(release, installed).values();
+    const [changed] = outdatedImports(release, installed, releases).values();
     if (changed !== undefined) throw new Refusal(`The release ${release.id} must now import ${changed}.`, advice);
   }
   if (others.length > 0) {

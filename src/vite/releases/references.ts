@@ -3,6 +3,8 @@ import { child, children, nameOf, type Node } from './syntax.ts';
 
 export interface Reference {
   readonly name: string;
+  /** The node around the identifier. */
+  readonly parent?: Node;
   /** The property that is read, as in `name.member`; null for any other use. */
   readonly member: string | null;
   /** Whether the code visibly assigns to the variable or mutates its value. */
@@ -62,6 +64,7 @@ export function referencesIn(root: Node): Reference[] {
         const isBinding = (key === 'id' || key === 'params') && below.type === 'Identifier';
         if (isBinding && below.decorators === undefined) continue;
         visit(below, [...locals, ...scopeOf(node, key)], {
+          parent: node,
           member: memberOf(node),
           isWrite: writes(node, key) || (use.isWrite && key === 'object'),
           isDeferred: use.isDeferred || defers(node, key),

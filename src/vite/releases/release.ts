@@ -83,6 +83,13 @@ function frozenResolver(record: ReleaseRecord, folder: string, packageImports: S
   };
 }
 
+/** Reads one file of a release, with what it imports from its folder. */
+export function traceReleased(path: string): Promise<ModuleGraph> {
+  const folder = dirname(path);
+  const record = JSON.parse(readText(join(folder, recordFile))) as ReleaseRecord;
+  return traceModules(path, frozenResolver(record, folder, new Set()));
+}
+
 /** A release that a later version of Flotilla has written. */
 export class UnknownFormat extends Refusal {}
 

@@ -65,8 +65,11 @@ function readJson(path: string): SourceModule {
 
 /** @throws Refusal for a syntax error */
 export function readModule(path: string): SourceModule {
-  if (!isScript(path)) return readJson(path);
-  const written = readText(path).replace(/^#!.*/, '');
+  return isScript(path) ? parseModule(readText(path).replace(/^#!.*/, ''), path) : readJson(path);
+}
+
+/** @throws Refusal for a syntax error */
+export function parseModule(written: string, path: string): SourceModule {
   const asWritten = parseScript(written, path);
   const text = applyEdits(written, unwrapMachines(asWritten));
   const program = text === written ? asWritten : parseScript(text, path);

@@ -7,11 +7,14 @@ import { sortedEntries } from './digest.ts';
 import { type ModuleGraph, type Resolver, type Target, traceModules } from './module-graph.ts';
 import { findOutsideInput } from './outside-input.ts';
 import { digestOfPackage, findPackage, InstalledPackages, packageNameOf, type PackageRecord } from './packages.ts';
+import { assetImports, isAsset, looksLikeAsset, withoutPageCode } from './page-code.ts';
+import { type ReachedCode, reachedCode } from './reached-code.ts';
 import { pathFrom, Refusal, shown } from './refusal.ts';
-import { idOf, isId, type Release, releaseFormat } from './release.ts';
+import { idOf, isId, type Release, releaseFormat, traceReleased } from './release.ts';
 import type { ReleaseSettings, ViteConfig } from './settings.ts';
-import type { SourceModule } from './source-module.ts';
-import { exportedConstants, isScript } from './syntax.ts';
+import { readModule } from './source-module.ts';
+import { child, descendants, exportedConstants, isScript, nameOf } from './syntax.ts';
+import type { Part } from './top-level.ts';
 
 /** Returns the id that Vite gives an import, which for a file is its path. */
 export type ViteResolver = (specifier: string, importer: string) => Promise<string | undefined>;
@@ -25,14 +28,29 @@ export function realPath(path: string): string {
 const isInstalled = (path: string): boolean => /[\\/]node_modules[\\/]/.test(path);
 const isInside = (folder: string, path: string): boolean => !/^(\.\.\/|\w:)/.test(`${pathFrom(folder, path)}/`);
 
-function refuseOutsideInput({ path, code }: SourceModule): void {
-  const input = findOutsideInput(code);
+function refuseOutsideInput({ module, code, source }: Part): void {
+  const input = findOutsideInput(module.code, descendants(code));
   if (input === null) return;
+  const [firstLine] = module.text.slice(source.start, source.end).split('\n');
   throw new Refusal(
-    `${shown(path)} is part of the rules and uses ${input}, which a release cannot keep.`,
+    `${shown(module.path)} is part of the rules and uses ${input}, which a release cannot keep.`,
+    `The rules reach this code, or it may affect them: ${firstLine}`,
     'Write the value into the source, or move that code to a file which the rules do not import, and try again.',
     'A file from which they need only types can stay: import it with `import type`.',
   );
+}
+
+/** Returns the reached parts, with those in earlier releases, which can be code that their own rules never ran. */
+async function partsAcrossReleases(reached: ReachedCode): Promise<Part[]> {
+  const found = new Map([['', reached]]);
+  for (const { externals } of found.values()) {
+    for (const { target, link } of externals) {
+      if (target.kind !== 'released') continue;
+      const key = `${target.path} ${link.imported}`;
+      if (!found.has(key)) found.set(key, reachedCode(await traceReleased(target.path), link.imported));
+    }
+  }
+  return [...found.values()].flatMap(({ parts }) => parts);
 }
 
 export class WorkingRules implements Resolver {
@@ -81,13 +99,42 @@ export class WorkingRules implements Resolver {
   async trace(): Promise<ModuleGraph> {
     const remedy = 'Correct the arguments of `releases()` in the configuration of Vite, and try again.';
     if (!existsSync(this.file)) throw new Refusal(`${shown(this.file)} does not exist.`, remedy);
-    const graph = await this.traceFrom(this.file);
+    const graph = await this.traceFrom(this.file, this.export);
     if (exportedConstants(graph.entry.program).has(this.export)) return graph;
     throw new Refusal(`${shown(this.file)} has no \`export const ${this.export} = defineMachine(…)\`.`, remedy);
   }
 
-  traceFrom(file: string): Promise<ModuleGraph> {
-    return traceModules(file, this, refuseOutsideInput);
+  /**
+   * Reads a file and all that it imports, as a release would keep them.
+   * @param name the export that is used, or `*` for all
+   * @throws Refusal if that export reaches something that a release cannot keep
+   */
+  async traceFrom(file: string, name = '*'): Promise<ModuleGraph> {
+    const graph = await traceModules(file, { resolve: (...given) => this.#resolveOrSkipAsset(...given) });
+    const reached = reachedCode(graph, name);
+    await this.#refuseAssets(reached);
+    for (const part of await partsAcrossReleases(reached)) refuseOutsideInput(part);
+    const edited = withoutPageCode(reached.linker);
+    return edited.size === 0 ? graph : traceModules(file, this, (path) => edited.get(path) ?? readModule(path));
+  }
+
+  /** Whether an asset matters is known only once all modules have been read. */
+  async #resolveOrSkipAsset(specifier: string, importer: string): Promise<Target> {
+    try {
+      return await this.resolve(specifier, importer);
+    } catch (error) {
+      if (error instanceof Refusal && looksLikeAsset(specifier)) return { kind: 'platform' };
+      throw error;
+    }
+  }
+
+  /** Resolves the assets that reached code uses, or that its files import without a name, which throws. */
+  async #refuseAssets({ linker, parts, externals }: ReachedCode): Promise<void> {
+    for (const { link, module } of externals.filter(isAsset)) await this.resolve(link.specifier, module.path);
+    for (const module of new Set(parts.map((part) => part.module))) {
+      const bare = assetImports(linker, module).filter((it) => child(it, 'specifiers') === undefined);
+      for (const statement of bare) await this.resolve(nameOf(child(statement, 'source')), module.path);
+    }
   }
 
   async resolve(specifier: string, importer: string): Promise<Target> {
@@ -135,11 +182,12 @@ export function packagesOf(...graphs: readonly ModuleGraph[]): Record<string, Pa
   return Object.fromEntries(sortedEntries(Object.fromEntries(packages)));
 }
 
-/** Returns whether a release has the working rules, on the same packages. */
+/** Returns whether a release has the working rules, on the same packages. Code that they never reach may differ. */
 export function hasRules(release: Release, name: string, rules: ModuleGraph): boolean {
   const packagesIn = (graph: ModuleGraph): string => graph.packages.map(({ record }) => digestOfPackage(record)).join();
-  const isSameCode = release.export === name && release.rules.digest === rules.digest;
-  return isSameCode && packagesIn(release.rules) === packagesIn(rules);
+  if (release.export !== name) return false;
+  if (release.rules.digest === rules.digest && packagesIn(release.rules) === packagesIn(rules)) return true;
+  return reachedCode(release.rules, name).digest === reachedCode(rules, name).digest;
 }
 
 /** Returns the id that the working rules would have as a first release. No other release affects it. */

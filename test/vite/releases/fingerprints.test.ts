@@ -152,7 +152,10 @@ test.each([
   ['`import()`', "const limit = await import('./limit.ts');"],
   ['JSX', 'const card = <p />;'],
 ])('refuses rules that use %s, and names the file', async (input, code) => {
-  const files = { ...rules("import './other.tsx';"), 'src/other.tsx': code };
+  const files = {
+    'src/rules.ts': "import * as other from './other.tsx'; export const machine = other;",
+    'src/other.tsx': code.replace(/(?<!declare )const/, 'export const'),
+  };
   await expect(idOf(files)).rejects.toThrow(`src/other.tsx is part of the rules and uses ${input}`);
 });
 
