@@ -11,6 +11,7 @@ import { bodyAt, decodeHeader } from './log-command.ts';
 import type { ApplyContext, CommandOutcome, MachineDefinition } from './machine.ts';
 import { decode, encode } from '../encoding/msgpack.ts';
 import { RaftError } from '../errors.ts';
+import { decodeAt } from './pinning.ts';
 import { NotPlain } from './plain-data.ts';
 import { CommandRefused } from './schema.ts';
 
@@ -34,7 +35,7 @@ export type CommittedCommand<Command, Result> =
   | (Committed & { readonly kind: 'rejected'; readonly command: Command | null; readonly reason: string });
 
 export function describeCommand<Command, Result>(
-  machine: Pick<MachineDefinition<unknown, Command, Result>, 'decode' | 'decodeResult'>,
+  machine: Pick<MachineDefinition<unknown, Command, Result>, 'decode' | 'decodeResult' | 'pinningOf'>,
   { entry, time, version, proposer, author, isApplied, value, dueCommand }: AppliedCommand,
 ): CommittedCommand<Command, Result> {
   const { index, term, data } = entry;
@@ -46,13 +47,13 @@ export function describeCommand<Command, Result>(
     return {
       kind: 'applied',
       ...committed,
-      command: machine.decode(body, version),
+      command: decodeAt(machine, body, committed),
       result: machine.decodeResult(value),
     };
   }
   let command: Command | null = null;
   try {
-    command = machine.decode(body, version);
+    command = decodeAt(machine, body, committed);
   } catch {
     // The command cannot be decoded, which is why it was rejected. Report it as null.
   }

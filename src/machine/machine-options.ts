@@ -50,6 +50,12 @@ export interface MachineOptions<State, Command, Result> {
   apply(state: State, command: Command, context: ApplyContext): Applied<State, Result>;
   readonly may?: undefined;
   /**
+   * Makes `Date` and `Math.random` follow from the log entry while a command is applied or predicted, also inside
+   * packages and in earlier versions. The clock shows `context.wallTime`, and the numbers are predictable. It does not
+   * cover `initial`, `due`, `crypto` or the time zone. Default: false.
+   */
+  readonly pinned?: boolean;
+  /**
    * Returns the next scheduled command and its time, or null if there is none. The group applies it once, with
    * `context.isDue`, when `context.time` has reached `at`. It must be deterministic, and the command must change what
    * is due.

@@ -10,7 +10,7 @@ import { RaftError } from '../errors.ts';
 import type { Author, Role } from './author.ts';
 import { isReservedVersion, reservedVersionMessage } from './compatibility.ts';
 import { anyVersion, isVersion } from './log-command.ts';
-import type { ReleaseClaim } from './releases/fingerprint.ts';
+import type { Fingerprint, ReleaseClaim } from './releases/fingerprint.ts';
 import type { DigestWork } from './state-digest.ts';
 
 /** The deterministic inputs of `apply` besides the state and the command. Identical on every member. */
@@ -30,7 +30,7 @@ export interface ApplyContext {
   readonly time: number;
   /**
    * The wall-clock time of the leader that accepted the command, in milliseconds since the Unix epoch. Use it for
-   * display, never for expiry: it can be wrong and can run backwards.
+   * display and calendar dates, never for durations: it can be wrong and can run backwards.
    */
   readonly wallTime: number;
   /** The member that proposed the command; `'due'` for a scheduled command. */
@@ -187,6 +187,8 @@ export interface MachineDefinition<State, Command, Result> {
   decode(body: Uint8Array, version?: number): Command;
   /** Returns whether this code has the release that a command names. Defined only with a `fingerprint`. @internal */
   canDecode?(body: Uint8Array, version: number): boolean;
+  /** Returns how a version is pinned. `fingerprint` tells the releases of two branches apart. @internal */
+  pinningOf?(version: number, fingerprint?: Fingerprint | null): Pinning;
   /** Decodes the result of a command. */
   decodeResult(value: Uint8Array): Result;
   /** Creates an instance in the initial state, for a group that runs `version` (at most this code's version). */
@@ -207,6 +209,9 @@ export interface MachineDefinition<State, Command, Result> {
    */
   onEdit?(listener: () => void): () => void;
 }
+
+/** Whether a machine version has the option `pinned` itself, precedes a version that has it, or neither. */
+export type Pinning = 'own' | 'inherited' | 'none';
 
 /** One member's running instance of a state machine. */
 export interface MachineInstance<State, Result> {
@@ -360,4 +365,10 @@ export class CommandContext implements ApplyContext {
     this.#random ??= randomAt(this.index, this.term);
     return this.#random;
   }
+}
+
+/** Copies a context, so that a trial does not advance its random number generator. */
+export function copyContext(context: ApplyContext, author: Author | undefined = context.author): ApplyContext {
+  const { time, wallTime, proposer, version, isDue } = context;
+  return new CommandContext(context, time, wallTime, proposer, version, author, isDue);
 }

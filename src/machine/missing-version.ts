@@ -7,7 +7,7 @@ import type { RaftError } from '../errors.ts';
 import type { PersonId } from '../ids.ts';
 import { isExhaustion, reasonOf } from './committed-command.ts';
 import { previousRequired } from './group-version.ts';
-import { type ApplyContext, CommandContext, type MachineDefinition } from './machine.ts';
+import { type ApplyContext, copyContext, type MachineDefinition } from './machine.ts';
 import { decodeBounded } from './plain-data.ts';
 import { differenceOf } from './plain-difference.ts';
 
@@ -40,14 +40,14 @@ export class MissingVersion {
     if (commands === null || differenceOf(commands.old, commands.converted) === null) return null;
     this.#comparisons++;
     let readsVersion = false;
-    const observed = Object.defineProperty(copyOf(context), 'version', {
+    const observed = Object.defineProperty(copyContext(context), 'version', {
       get() {
         readsVersion = true;
         return context.version;
       },
     });
     const actual = attempt(() => successor.apply(state, commands.old, observed));
-    const expected = attempt(() => successor.apply(state, commands.converted, copyOf(context)));
+    const expected = attempt(() => successor.apply(state, commands.converted, copyContext(context)));
     if ((readsVersion as boolean) || differenceOf(actual, expected) === null) return null;
     const problem = `\`apply\` does not treat command ${context.index} like the result of \`migrateCommand\``;
     return previousRequired(context.version, problem);
@@ -62,16 +62,11 @@ export class MissingVersion {
     const decoded = attempt(() => ({ command: successor.decode(body) }));
     if (decoded === null) return previousRequired(version, `the schema refuses command ${index} (${reasonOf(cause)})`);
     if (author !== undefined || successor.may === undefined) return null;
-    const withAuthor = attempt(() => successor.apply(state, decoded.command, copyOf(context, anyOwner)));
+    const withAuthor = attempt(() => successor.apply(state, decoded.command, copyContext(context, anyOwner)));
     return withAuthor === null
       ? null
       : previousRequired(version, `command ${index} has no author, which \`apply\` needs`);
   }
-}
-
-/** Copies a context, so that a trial does not advance its random number generator. */
-function copyOf(context: ApplyContext, author = context.author): ApplyContext {
-  return new CommandContext(context, context.time, context.wallTime, context.proposer, context.version, author);
 }
 
 /** Returns the result of `run`, or null if it throws. */

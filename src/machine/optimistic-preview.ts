@@ -14,6 +14,7 @@ import {
   type MachineInstance,
   randomAt,
 } from './machine.ts';
+import { isPinFailure } from './pinning.ts';
 
 export interface PreviewedCommand {
   /** Null if the machine could not run the command. */
@@ -104,7 +105,7 @@ export class OptimisticPreview<State> {
       return { outcome: { kind: 'applied', result }, isCertain };
     } catch (cause) {
       // These failures would halt this member, and do not predict the command's outcome.
-      if (this.#instance.failure || isExhaustion(cause)) return notPreviewed;
+      if (this.#instance.failure || isExhaustion(cause) || isPinFailure(cause)) return notPreviewed;
       // The machine rejects the command now. It may accept it when it is committed, so the command stays pending.
       return { outcome: rejectionOf(cause), isCertain: false };
     }

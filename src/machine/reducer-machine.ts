@@ -4,7 +4,16 @@
  * The internal state has the shape of the machine version that the group runs, even if this code is newer, so that
  * every member writes the same snapshot. The state is migrated when an upgrade entry is applied.
  */
-import { validateFunction, anything, callOptions, invalid, orInvalid, validator } from '../arguments.ts';
+import {
+  validateFunction,
+  anything,
+  callOptions,
+  flag,
+  invalid,
+  orInvalid,
+  validator,
+  type Validator,
+} from '../arguments.ts';
 import { recognizeAcrossCopies, registerClass } from '../copies.ts';
 import { encode } from '../encoding/msgpack.ts';
 import type { RaftError } from '../errors.ts';
@@ -16,16 +25,19 @@ import {
   type ApplyContext,
   checkPermission,
   type CommandResult,
+  copyContext,
   type Due,
   type MachineDefinition,
   type MachineInstance,
   type May,
   nameAndVersion,
+  type Pinning,
   type Restorer,
 } from './machine.ts';
 import type { AnyOptions, Applied, MergedBranch, ReducerMachine } from './machine-options.ts';
 import { type MigratedView, viewOf } from './migrated-view.ts';
 import { MissingVersion } from './missing-version.ts';
+import { withInheritedPins, withPins } from './pinning.ts';
 import {
   canonical,
   canonicalInitial,
@@ -115,7 +127,20 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
   }
 
   apply(state: State, command: Command, context: ApplyContext): Applied<State, Result> {
-    return this.#options.apply(state, command, context);
+    // A test can call the reducer without a context, or with a part of one.
+    if (!this.isPinned || !('wallTime' in Object(context))) return this.#options.apply(state, command, context);
+    return withPins(context, () => this.#options.apply(state, command, context));
+  }
+
+  get isPinned(): boolean {
+    return this.#options.pinned === true;
+  }
+
+  pinningOf(version: number): Pinning {
+    const previous = this.#previous;
+    if (previous === null || previous.version < version) return this.isPinned ? 'own' : 'none';
+    const earlier = previous.pinningOf(version);
+    return earlier === 'none' && this.isPinned ? 'inherited' : earlier;
   }
 
   get hasSchema(): boolean {
@@ -127,7 +152,10 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
   }
 
   dueIn(state: State, version: number): Due<Uint8Array> | null {
-    return encodeDue<unknown>(this.#options.due?.(state, version), (command) => this.encode(command));
+    const due = this.#options.due?.(state, version);
+    const encoded = (): Due<Uint8Array> | null => encodeDue<unknown>(due, (command) => this.encode(command));
+    // Every member runs the schema on this command before it has an entry, so the clock shows its due time.
+    return due && this.isPinned ? withPins({ index: 0, wallTime: due.at }, encoded) : encoded();
   }
 
   validate(command: unknown): Command {
@@ -311,6 +339,14 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   }
 
   apply(body: Uint8Array, context: ApplyContext): CommandResult<Result> {
+    const pinning = this.#newest.pinningOf(this.form);
+    if (pinning === 'none') return this.#applyChecked(body, context);
+    const apply = (): CommandResult<Result> => this.#applyChecked(body, context);
+    if (pinning === 'own') return withPins(context, apply);
+    return withInheritedPins(context, apply, () => this.fork().#apply(body, copyContext(context)));
+  }
+
+  #applyChecked(body: Uint8Array, context: ApplyContext): CommandResult<Result> {
     // A scheduled command comes from this code, whichever version the group runs.
     if (context.version >= this.form || context.isDue) return this.#apply(body, context);
     this.#missing ??= new MissingVersion(this.#running);
@@ -382,7 +418,7 @@ const conversionValidators = {
 };
 const validateBranch = callOptions<MergedBranch>({ previous: validatePrevious, ...conversionValidators }, 'previous');
 
-export const validateOptions: <Given>(given: Given) => Given = callOptions<AnyOptions<unknown, unknown, unknown>>(
+export const validateOptions: Validator = callOptions<AnyOptions<unknown, unknown, unknown>>(
   {
     ...nameAndVersion,
     initial: anything,
@@ -391,6 +427,7 @@ export const validateOptions: <Given>(given: Given) => Given = callOptions<AnyOp
     due: validateFunction,
     ...conversionValidators,
     may: validateMay,
+    pinned: flag,
     previous: validatePrevious,
     fingerprint: validator('ten hexadecimal digits', isFingerprint),
     merges: (given, name) => {

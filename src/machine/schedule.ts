@@ -6,6 +6,7 @@ import { crc32c } from '../encoding/crc32c.ts';
 import { RaftError } from '../errors.ts';
 import { isExhaustion, reasonOf } from './committed-command.ts';
 import type { ApplyContext, Due, DueSource, MachineInstance, NextDue } from './machine.ts';
+import { isPinFailure } from './pinning.ts';
 
 /** Consecutive due commands, none of which was due later than the first. This is replicated state. */
 export interface Streak {
@@ -92,7 +93,9 @@ export class Schedule implements DueSource {
   /** Like `next`, but throws a fault that other members may not have, on which no replicated decision may rest. */
   #agreedNext(version: number): NextDue {
     const next = this.next(version);
-    if (next.kind === 'failed' && (this.#instance.failure || isExhaustion(next.error.cause))) throw next.error.cause;
+    if (next.kind !== 'failed') return next;
+    const { cause } = next.error;
+    if (this.#instance.failure || isExhaustion(cause) || isPinFailure(cause)) throw cause;
     return next;
   }
 

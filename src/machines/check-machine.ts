@@ -18,6 +18,7 @@ import {
   type MachineDefinition,
 } from '../machine/machine.ts';
 import { identityHint, nondeterminismHint } from '../nondeterminism.ts';
+import { decodeAt } from '../machine/pinning.ts';
 import { NotPlain } from '../machine/plain-data.ts';
 import { differenceOf } from '../machine/plain-difference.ts';
 import type { ReducerMachine } from '../machine/reducer.ts';
@@ -298,7 +299,7 @@ function checkPass<State, Command, Result>(
       run(
         dueEntry,
         at,
-        attempt(at, 'due', () => machine.decode(due.command)),
+        attempt(at, 'due', () => decodeAt(machine, due.command, context)),
         context,
       );
     }

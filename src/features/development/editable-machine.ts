@@ -1,7 +1,7 @@
 /** The machine that `developmentMode` returns. It delegates to the code that was defined last under its name. */
 import { decodeBounded } from '../../machine/plain-data.ts';
 import { developmentName } from '../../machine/development-name.ts';
-import type { ApplyContext, Restorer } from '../../machine/machine.ts';
+import type { ApplyContext, Pinning, Restorer } from '../../machine/machine.ts';
 import type { Applied, ReducerMachine } from '../../machine/reducer.ts';
 import { type AnyDefinition, type AnyInstance, Edition } from './edition.ts';
 import { FirstOutcomes } from './first-outcomes.ts';
@@ -80,6 +80,10 @@ export class EditableMachine implements AnyDefinition {
 
   conversion(from: number, to: number): ((body: Uint8Array) => Uint8Array) | null {
     return this.#code.conversion?.(from, to) ?? null;
+  }
+
+  pinningOf(version: number): Pinning {
+    return this.#code.pinningOf?.(version) ?? 'none';
   }
 
   validate(command: unknown): unknown {

@@ -4,6 +4,7 @@ import { findClonedTable } from '../../machine/cloned-table.ts';
 import { isExhaustion, reasonOf } from '../../machine/committed-command.ts';
 import type { ApplyContext, CommandResult, MachineDefinition, MachineInstance } from '../../machine/machine.ts';
 import { identityHint, nondeterminismHint, withShiftedDate } from '../../nondeterminism.ts';
+import { decodeAt } from '../../machine/pinning.ts';
 import { isDate } from '../../machine/plain-data.ts';
 import { differenceOf } from '../../machine/plain-difference.ts';
 import type { ReducerMachine } from '../../machine/reducer.ts';
@@ -96,7 +97,7 @@ export class Edition {
     const start = Date.now();
     if (this.#tableChecksMs > tableCheckAllowanceMs + (start - this.#loadedAt) / pauseFactor) return;
     const reducer = this.code as ReducerMachine<unknown, unknown, unknown>;
-    const problem = findClonedTable(before, reducer.decode(body), (...given) =>
+    const problem = findClonedTable(before, decodeAt(reducer, body, context), (...given) =>
       reducer.apply(...given, freshContext(context)),
     );
     this.#tableChecksMs += Date.now() - start;

@@ -8,8 +8,15 @@
  */
 import type { RaftError } from '../../errors.ts';
 import { releaseRequired, VersionNotInForce } from '../group-version.ts';
-import type { ApplyContext, CommandResult, MachineDefinition, MachineInstance } from '../machine.ts';
+import {
+  type ApplyContext,
+  type CommandResult,
+  copyContext,
+  type MachineDefinition,
+  type MachineInstance,
+} from '../machine.ts';
 import { type MigratedView, viewOf } from '../migrated-view.ts';
+import { withInheritedPins } from '../pinning.ts';
 import type { DigestWork } from '../state-digest.ts';
 import {
   emptyTag,
@@ -138,9 +145,13 @@ export class ReleaseInstance implements AnyInstance {
     // A restore from before access control cannot name the release that had `may`, so its upgrade is rejected.
     if (context.author !== undefined && !release.hasMay && context.isDue !== true)
       throw new VersionNotInForce(`the group has access control, and ${release.name} has no \`may\`: upgrade it`);
-    if (release.tag === null) return inner.apply(body, context);
-    if (!hasTag(body, release.tag)) throw new Error(`the command was not written for ${release.name}`);
-    return inner.apply(withoutTag(body), context);
+    if (release.tag !== null && !hasTag(body, release.tag))
+      throw new Error(`the command was not written for ${release.name}`);
+    const command = release.tag === null ? body : withoutTag(body);
+    // A release with the option pins itself.
+    if (this.line.head.pinningOf(release, inner.form) !== 'inherited') return inner.apply(command, context);
+    const trial = (): unknown => inner.fork?.().apply(command, copyContext(context));
+    return withInheritedPins(context, () => inner.apply(command, context), trial);
   }
 
   get due(): AnyInstance['due'] {

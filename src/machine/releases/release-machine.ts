@@ -8,7 +8,7 @@
 import { invalid } from '../../arguments.ts';
 import type { Conversion } from '../command-conversion.ts';
 import { releaseRequired } from '../group-version.ts';
-import type { ApplyContext, MachineDefinition, MachineInstance, Restorer } from '../machine.ts';
+import type { ApplyContext, MachineDefinition, MachineInstance, Pinning, Restorer } from '../machine.ts';
 import { decodeBounded } from '../plain-data.ts';
 import { type Fingerprint, firstReleaseVersion, hasTag, isEmptyTag, taggedRelease, withoutTag } from './fingerprint.ts';
 import { type Line, ReleaseInstance } from './release-instance.ts';
@@ -78,6 +78,11 @@ export class ReleaseMachine implements Line {
 
   apply(state: unknown, command: unknown, context: ApplyContext): unknown {
     return (this.head.rules as Reducing).apply(state, command, context);
+  }
+
+  pinningOf(version: number, fingerprint?: Fingerprint | null): Pinning {
+    const named = fingerprint ? this.head.ancestry.get(fingerprint)?.numbered(version) : undefined;
+    return this.head.pinningOf(named ?? this.#nearest(version), version);
   }
 
   forProposals(version: number): Pick<AnyDefinition, 'version' | 'encode' | 'fingerprint'> {

@@ -7,13 +7,14 @@
  * from a fingerprint, and looks only at that release and its ancestors, which are the same in all code that has it.
  */
 import type { Conversion } from '../command-conversion.ts';
-import type { MachineDefinition, MachineInstance } from '../machine.ts';
+import type { MachineDefinition, MachineInstance, Pinning } from '../machine.ts';
 import { differenceOf } from '../plain-difference.ts';
 import { type Fingerprint, tagOf, withoutTag, withTag } from './fingerprint.ts';
 
 /** The reducer of one release, without predecessors; or the adopted machine, with its chain of them. */
 export interface Rules extends MachineDefinition<unknown, unknown, unknown> {
   readonly hasSchema: boolean;
+  readonly isPinned: boolean;
   /** Returns a state in canonical form. Throws unless it is plain data. */
   canonical(state: unknown): unknown;
   /** Creates an instance of this version with a canonical state. */
@@ -42,6 +43,7 @@ export class Release {
   readonly hasDue: boolean;
   readonly #steps: readonly Step[];
   #ancestry: ReadonlyMap<Fingerprint | null, Release> | undefined;
+  readonly #inheritsPins = new Map<Release, boolean>();
   readonly #paths = new Map<Fingerprint | null, readonly Edge[] | null>();
 
   constructor(fingerprint: Fingerprint | null, rules: Rules, steps: readonly Step[]) {
@@ -72,6 +74,18 @@ export class Release {
     };
     visit(this);
     return (this.#ancestry = found);
+  }
+
+  /** Returns how this code pins `version` of an ancestor. Dropping the option later does not unpin that. */
+  pinningOf(ancestor: Release, version: number): Pinning {
+    const pinning = ancestor.rules.pinningOf?.(version) ?? 'none';
+    if (pinning !== 'none') return pinning;
+    let inherits = this.#inheritsPins.get(ancestor);
+    if (inherits === undefined) {
+      inherits = [...this.ancestry.values()].some((later) => later.rules.isPinned && later.descendsFrom(ancestor));
+      this.#inheritsPins.set(ancestor, inherits);
+    }
+    return inherits ? 'inherited' : 'none';
   }
 
   /** Returns whether a group can run this code as `version`. The adopted machine has all versions up to its own. */

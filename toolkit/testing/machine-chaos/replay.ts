@@ -14,6 +14,7 @@ import {
   type MachineDefinition,
   type May,
 } from '../../../src/machine/machine.ts';
+import { decodeAt, withPins } from '../../../src/machine/pinning.ts';
 import { canonical, canonicalInput } from '../../../src/machine/plain-data.ts';
 import { differenceOf } from '../../../src/machine/plain-difference.ts';
 import type { ReducerMachine } from '../../../src/machine/reducer.ts';
@@ -101,10 +102,13 @@ export function applyLogged(
       return Reflect.get(target, field);
     },
   });
-  try {
+  const apply = (): ReturnType<Reducer['apply']> => {
     const command = reducer.decode(reducer.encode(logged.command));
     checkPermission(reducer.may, state, command, context);
-    const applied = reducer.apply(state, command, watched);
+    return reducer.apply(state, command, watched);
+  };
+  try {
+    const applied = reducer.pinningOf?.(version) === 'own' ? withPins(watched, apply) : apply();
     if (applied.state === undefined) throw new TypeError('the reducer returned no state');
     return { state: canonical(applied.state), expected: { kind: 'done', value: canonical(applied.result) } };
   } catch (cause) {
@@ -124,7 +128,11 @@ function rejectionFor(cause: unknown): Expected {
 export function isScheduled(reducer: Reducer, state: unknown, logged: LoggedCommand<unknown, unknown>): boolean {
   try {
     const due = reducer.dueIn(state, logged.version);
-    return due !== null && due.at <= logged.time && differenceOf(reducer.decode(due.command), logged.command) === null;
+    return (
+      due !== null &&
+      due.at <= logged.time &&
+      differenceOf(decodeAt(reducer, due.command, logged), logged.command) === null
+    );
   } catch {
     return false;
   }
