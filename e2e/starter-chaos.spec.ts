@@ -49,8 +49,11 @@ test('finds a limit that only the page checks, and shrinks the failure @long', a
   expect(Number(/Shrunk from \d+ to (\d+) commands/.exec(output)?.[1]), output).toBeLessThanOrEqual(8);
 });
 
-test('finds Date.now() in the reducer @long', async () => {
-  const output = await firstFailure(['src/board.ts', '{ id, text }, to', '{ id, text, addedAt: Date.now() }, to']);
+test('finds Date.now() in a reducer without `pinned` @long', async () => {
+  const output = await firstFailure(
+    ['src/board.ts', '{ id, text }, to', '{ id, text, addedAt: Date.now() }, to'],
+    ['src/board.ts', ', pinned: true', ''],
+  );
   expect(output).toMatch(/runChaos failed.*(the reducer reads the clock|not deterministic|DIVERGED)/s);
 });
 

@@ -108,7 +108,8 @@ export function apply(board: Board, command: Command): { state: Board; result: C
 
 export const emptyBoard: Board = { title: 'Untitled board', columns: { todo: [], doing: [], done: [] } };
 
+// With `pinned`, `Date` and `Math.random` give `apply` the same values in every browser, and after a reload.
 // Under `npm run dev`, an edit of this file replays the board's commands with the new code.
 export const machine = developmentMode(
-  defineMachine({ name: 'board', initial: emptyBoard, command: commandSchema, apply }),
+  defineMachine({ name: 'board', initial: emptyBoard, command: commandSchema, apply, pinned: true }),
 );
