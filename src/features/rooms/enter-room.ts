@@ -76,11 +76,11 @@ export async function enterRoom<State, Command, Result, Value>(
   const waiting = listener && notifyOnChange(listener);
   waiting?.(...roomProgress({ signaling: signaling === null ? 'none' : 'connecting' }, 1));
   const plain = normalizeRoomName(name);
-  const meant = plain === name.normalize('NFC') ? undefined : () => deriveRoomKey(plain, password);
+  const meant = plain === name.normalize('NFC') ? undefined : () => deriveRoomKey(plain, password, machine.name);
   const progress = { ...(waiting && { waiting }), ...(signal && { signal }) };
   const request = { wanted: id, isJoinOnly: !create, ...progress, ...(meant && { meant }) };
   let derived: Promise<RoomKey> | undefined;
-  const roomKey = (): Promise<RoomKey> => (derived ??= deriveRoomKey(name, password));
+  const roomKey = (): Promise<RoomKey> => (derived ??= deriveRoomKey(name, password, machine.name));
 
   const open = async (host: Host, given: typeof options): Promise<Group<State, Command, Result, Value>> => {
     const search = async (hooks?: object): Promise<Group<State, Command, Result, Value>> =>

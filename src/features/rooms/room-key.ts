@@ -13,6 +13,7 @@ import { subtle } from '../../identity/subtle.ts';
 import { fullAccess } from '../../identity/derived-keys.ts';
 import type { RoomKey } from '../../identity/group-room.ts';
 import { type GroupId, groupIdBytes } from '../../ids.ts';
+import { previewSuffixOf } from '../../machine/preview-name.ts';
 import { bufferBytes } from '../../realms.ts';
 
 /** The iteration count that OWASP recommends for PBKDF2-HMAC-SHA-256. It makes each guess of a name expensive. */
@@ -35,14 +36,15 @@ export function normalizeRoomName(name: string): string {
  * Derives the key of a room. The name and password are normalized to NFC; case and spaces are significant.
  * @param name 1 to 256 characters
  * @param password 1 to 256 characters, or undefined for none
+ * @param machineName matters only for a preview, which must not occupy the live site's room on a shared server
  * @throws RaftError INVALID_ARGUMENT
  */
-export async function deriveRoomKey(name: string, password?: string): Promise<RoomKey> {
+export async function deriveRoomKey(name: string, password?: string, machineName = ''): Promise<RoomKey> {
   validateRoomText(name, 'name');
   if (password !== undefined) validateRoomText(password, 'password');
   const composed = name.normalize('NFC');
   const secretText = password?.normalize('NFC') ?? null;
-  const known = bufferSource(encode(['flotilla room', composed, secretText]));
+  const known = bufferSource(encode([`flotilla room${previewSuffixOf(machineName)}`, composed, secretText]));
   const salt = new TextEncoder().encode(`flotilla room ${composed}`);
   const material = await subtle.importKey('raw', known, 'PBKDF2', false, ['deriveBits']);
   const slow = { name: 'PBKDF2', hash: 'SHA-256', salt, iterations };

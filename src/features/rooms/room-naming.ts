@@ -19,7 +19,7 @@ export class RoomNaming {
 
   /** A change that has begun continues after a timeout or an abort. Half of it would leave the group without a name. */
   setName(name: string, { password, ...limits }: RoomNameOptions): Promise<void> {
-    const { group } = this.#context;
+    const { group, machine } = this.#context;
     const cancelled = new AbortController();
     let outcome: Outcome = 'not-done';
     const change = async (): Promise<undefined> => {
@@ -27,7 +27,7 @@ export class RoomNaming {
       cancelled.signal.throwIfAborted();
       const { stopped } = group.control.replica().member;
       if (stopped !== null) throw stopped;
-      const key = await deriveRoomKey(normalizeRoomName(name), password);
+      const key = await deriveRoomKey(normalizeRoomName(name), password, machine.name);
       const index = await group.barrier({ signal: cancelled.signal, timeoutMs: Infinity });
       cancelled.signal.throwIfAborted();
       this.#rooms.checkMayRename();

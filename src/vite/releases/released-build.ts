@@ -1,5 +1,6 @@
 /** Decides which machine a build gets, and puts that in the place of the working one. */
 import { basename, resolve } from 'node:path';
+import { previewSuffix } from '../../machine/preview-name.ts';
 import { buildKind, type BuildKind } from './build-kind.ts';
 import { checkRules } from './check.ts';
 import { checkLiveSites, checkTypes } from './deployment-checks.ts';
@@ -66,7 +67,7 @@ function unreleasedMachine(variable: string, id: string, rules = 'rules'): Repla
 /** Returns the working machine under a name of its own, so it opens only groups that the same rules have created. */
 function previewMachine(variable: string, id: string): Replacement {
   // A name has at most 128 characters.
-  const name = `rules.name.slice(0, 100) + ${quoted(` (preview ${fingerprintOf(id)})`)}`;
+  const name = `rules.name.slice(0, 100) + ${quoted(previewSuffix(fingerprintOf(id)))}`;
   return unreleasedMachine(variable, id, `{ definedBy: rules.definedBy && { ...rules.definedBy, name: ${name} } }`);
 }
 
