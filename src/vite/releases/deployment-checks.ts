@@ -1,13 +1,13 @@
 /** What the build of a deployment checks beyond any other build: the live site, and the types. */
 import { spawnSync } from 'node:child_process';
 import { dirname, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { checkSite, liveSites, unknownSiteWarning } from './live-site.ts';
+import { findPackage } from './packages.ts';
 import { Refusal } from './refusal.ts';
 import type { ReleaseSettings, ViteConfig } from './settings.ts';
 
-/** The package's `bin`, relative to this module in the package. */
-const commandFile = '../../node/cli.js';
+/** The package's `bin`. */
+const commandFile = 'dist/lib/src/node/cli.js';
 
 /** Returns the target of the `flotilla deploy` that has started this build, if any. */
 const deployTarget = (): string | undefined => process.env.FLOTILLA_DEPLOY_TARGET;
@@ -29,7 +29,9 @@ export function checkTypes({ root, configFile, logger }: ViteConfig, settings: R
     logger.warn('flotilla: Not checked: whether the types have changed, because Vite has no configuration file.');
     return;
   }
-  const command = fileURLToPath(new URL(commandFile, import.meta.url));
+  const library = findPackage('flotilla', root);
+  if (library === null) throw new Refusal('Flotilla is not in node_modules. Run `npm install`, and build again.');
+  const command = resolve(library, commandFile);
   const machine = [resolve(root, settings.file), '--export', settings.export, '--config', configFile];
   // After `vite build FOLDER`, the root is neither the current directory nor named in the configuration.
   const cwd = resolve(dirname(configFile)) === resolve(root) ? root : process.cwd();
