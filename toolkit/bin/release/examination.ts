@@ -1,6 +1,7 @@
 /** Decides whether the groups of each parent can move to a candidate, and asks for a migration where they cannot. */
 import { Refusal, releaseCommand, shown } from '../../../src/vite/releases/refusal.ts';
 import type { Release } from '../../../src/vite/releases/release.ts';
+import { refuseUnpinnedInput } from '../../../src/vite/releases/unpinned-input.ts';
 import type { WorkingRules } from '../../../src/vite/releases/working-rules.ts';
 import {
   accountedMark,
@@ -73,6 +74,8 @@ export const uncheckedTypes = (reason: string): string =>
 export async function examine(examination: Examination): Promise<string[]> {
   const { project, working, frozen, parents, drafts, wantsDrafts, isDryRun } = examination;
   const evaluated = await evaluate(project, working, frozen, parents);
+  if (working.isStrict)
+    await refuseUnpinnedInput(working, drafts.values(), evaluated.machine.definedBy?.pinned === true);
   const types = await checkTypes(working.folder, frozen, parents);
   const findings = 'steps' in types ? types.steps : [];
 
