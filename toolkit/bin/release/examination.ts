@@ -74,8 +74,8 @@ export const uncheckedTypes = (reason: string): string =>
 export async function examine(examination: Examination): Promise<string[]> {
   const { project, working, frozen, parents, drafts, wantsDrafts, isDryRun } = examination;
   const evaluated = await evaluate(project, working, frozen, parents);
-  if (working.isStrict)
-    await refuseUnpinnedInput(working, drafts.values(), evaluated.machine.definedBy?.pinned === true);
+  const isPinned = Reflect.get(evaluated.machine.definedBy ?? {}, 'pinned') === true;
+  if (working.isStrict) await refuseUnpinnedInput(working, drafts.values(), isPinned);
   const types = await checkTypes(working.folder, frozen, parents);
   const findings = 'steps' in types ? types.steps : [];
 
