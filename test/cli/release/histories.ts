@@ -10,6 +10,9 @@ function graphOf(text: string, path = 'rules.ts'): ModuleGraph {
   return { entry, modules: [entry], packages: [], digest: text };
 }
 
+/** What follows the comment `// page` stands for code that the rules do not reach. */
+const reached = (source: string): string => source.replace(/\/\/ page[^]*/, '');
+
 /** What `migrate` returns, by the id of the parent. */
 export type Drafts = Readonly<Record<string, string>>;
 
@@ -42,7 +45,7 @@ export class MemoryHistory {
       parents: releases.filter(({ id }) => parents.includes(id)),
       rules: graphOf(source),
       conversions: conversionsOf('next', drafts),
-      withSameRules: releases.filter(({ rules }) => rules.entry.text === source),
+      withSameRules: releases.filter(({ rules }) => reached(rules.entry.text) === reached(source)),
       restored: this.restored,
     });
   }

@@ -73,6 +73,14 @@ describe('going back', () => {
     expect(history.questions(box(1, 5), ['late'])).toEqual(['late reverted late/from-cents.ts']);
   });
 
+  test('asks about code that only the page runs after a revert, but not after an edit', () => {
+    const page = (unit: number): string => `// page\nexport const unit = ${unit};`;
+    const history = new MemoryHistory().add('a', page(1)).add('b', page(100), ['a'], { a: toCents });
+    expect(history.questions(page(1), ['b'])).toEqual([]);
+    history.restored.add('b');
+    expect(history.questions(page(1), ['b'])).toEqual(['b reverted b/from-a.ts']);
+  });
+
   test('takes a deleted folder for a revert, unless the rules still have its change', () => {
     const history = branches().add('page', box(1, 5), ['root'], { root: toCents });
     expect(history.questions(box(1, 5), ['page'])).toEqual([]);

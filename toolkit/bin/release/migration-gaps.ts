@@ -99,15 +99,16 @@ function revertedMigrations(planned: PlannedRelease, lineage: Lineage, parent: P
   const { rules, withSameRules, restored } = planned;
   const isUnchanged = withSameRules.includes(parent);
   const earlier = withSameRules.at(-1);
-  const passed = lineage.passed(parent);
-  const edit = isUnchanged || passed.length === 0 ? [] : codeChanges(parent.rules, rules);
-  return passed.filter((migration) => {
+  // Under the same rules, only a deleted folder shows a revert: that of a migration for a change of the page.
+  const candidates = lineage.passed(parent).filter(({ to }) => !isUnchanged || restored.has(to.id));
+  if (candidates.length === 0) return [];
+  const edit = codeChanges(parent.rules, rules);
+  return candidates.filter((migration) => {
     const { from, to } = migration;
-    // A migration can belong to a change of the page alone. Only its deleted folder then shows a revert.
-    if (isUnchanged) return restored.has(to.id) && codeChanges(from.rules, to.rules).length === 0;
-    if (restored.has(to.id)) return true;
-    if (earlier !== undefined && !lineage.hasPassed(earlier, migration)) return true;
-    return takesBack(edit, codeChanges(from.rules, to.rules));
+    const changes = codeChanges(from.rules, to.rules);
+    if (takesBack(edit, changes)) return true;
+    if (isUnchanged) return changes.length === 0;
+    return restored.has(to.id) || (earlier !== undefined && !lineage.hasPassed(earlier, migration));
   });
 }
 
