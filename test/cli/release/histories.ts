@@ -7,7 +7,7 @@ import { type Gap, migrationGaps, type PastRelease } from '../../../toolkit/bin/
 function graphOf(text: string, path = 'rules.ts'): ModuleGraph {
   const program = parseScript(text, path);
   const entry = { path, text, program, code: canonicalCode(program), specifiers: [] };
-  return { entry, modules: [entry], packages: [], digest: text };
+  return { entry, modules: [entry], packages: [], targets: new Map(), digest: text };
 }
 
 /** What follows the comment `// page` stands for code that the rules do not reach. */

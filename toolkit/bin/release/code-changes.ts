@@ -60,7 +60,7 @@ function treesIn(rules: ModuleGraph): readonly Tree[] {
   return trees;
 }
 
-/** Finds the counterparts of old trees: equal ones, then those of one type and name, then the only two that are left. */
+/** Pairs old and new trees: equal ones, then those of one type and name, then the only two that are left. */
 function pair(before: readonly Tree[], after: readonly Tree[]): Map<Tree, Tree> {
   const pairs = new Map<Tree, Tree>();
   const free = new Set(after);
