@@ -20,6 +20,8 @@ const declarations = [
   'const NEW = { get n() { return add(OLD, #); } };',
   'const NEW = { n: #, valueOf: () => add(OLD, #) };',
   'const NEW = { n: +OLD || # };',
+  'const NEWsource = { get n() { return add(OLD, #); } }, NEW = { ...NEWsource };',
+  'const NEWsource = { valueOf: () => add(OLD, #) }, NEW = { n: NEWsource * 2 };',
   'const NEW = { n: Math.abs(OLD) || # };',
   'const NEW = new Proxy({}, { get: (_, key) => (key === "n" ? add(OLD, #) : () => #) });',
   'const NEW = Object.freeze(OLD);',
@@ -63,7 +65,7 @@ test('every edit that changes a result needs a release, and many others need non
   for (let seed = 0; seed < 40; seed++) {
     const random = seededRandom(seed);
     const lines = Array.from({ length: count }, (_, i) => declare(random, i));
-    const used = random.below(count);
+    const used = seed % 2 === 0 ? 0 : random.below(count);
     for (let i = 0; i < count; i++) {
       writeProgram(project, `${seed}-${i}`, i === 0 ? lines : lines.with(i, declare(random, i)), used);
       project.file = `./${seed}-${i}/c.mjs`;
