@@ -85,11 +85,17 @@ const snippets = ['README.md', ...pathsBelow(at('docs')).map((name) => `docs/${n
 const componentsOf = (code: string): string[] =>
   [...code.matchAll(/^(?:export )?function ([A-Z]\w*)/gm)].map(([, name = '']) => name);
 
-/** Returns the module of the snippet that has a component. The counter's snippet expects a `machine`. */
+/** What a snippet uses without importing it, by component. */
+const placeholders: Readonly<Record<string, string>> = {
+  App: "import { counter as machine } from './options.js';",
+  Page: "import { GuestForm, GuestList, machine } from './guests.tsx';",
+};
+
+/** Returns the module of the snippet that has a component. */
 function snippetWith(component: string): string {
   const code = snippets.find((snippet) => componentsOf(snippet).includes(component)) ?? '';
-  const imports = component === 'App' ? "import { counter as machine } from './options.js';" : '';
-  return `${imports}\n${code.replaceAll(/^export function/gm, 'function')}\nexport { ${componentsOf(code).join()} };`;
+  const body = code.replaceAll(/^export function/gm, 'function').replace('{ machine, id,', '$& iceServers: [],');
+  return `${placeholders[component] ?? ''}\n${body}\nexport { ${componentsOf(code).join()} };`;
 }
 
 /** An application of snippets. Its machine has the name of the recipe's, and refuses a title that is already set. */
@@ -107,12 +113,19 @@ const modules: Readonly<Record<string, string>> = {
     });
     export const options = { machine, signaling: '/signaling', iceServers: [], outbox: true };
     export const withRoles = defineMachine({ name: 'roles', initial: 0, may: 'editor', apply: (state) => ({ state }) });`,
+  'guests.tsx': `
+    import { GroupProvider, useReplicated } from 'flotilla/react';
+    import { options } from './options.js';
+    export const { machine } = options;
+    const Title = () => <h1>{useReplicated(({ title }) => title)}</h1>;
+    export const GuestList = ({ group }) => <GroupProvider group={group}><Title /></GroupProvider>;
+    export const GuestForm = ({ submit }) => <button onClick={() => submit({ title: 'Party' })}>Submit</button>;`,
   'main.tsx': `
     import './capture.ts';
     import { createGroup } from 'flotilla';
     import { GroupProvider, useConnection, useGroup, useOpenGroup } from 'flotilla/react';
     import { createRoot } from 'react-dom/client';
-    import { BrowserRouter, Route, Routes } from 'react-router';
+    import { BrowserRouter, Route, Routes, useParams } from 'react-router';
     import { App } from './App.tsx';
     import { Board, NewBoard } from './Board.tsx';
     import { CardWarning } from './CardWarning.tsx';
@@ -122,6 +135,7 @@ const modules: Readonly<Record<string, string>> = {
     import { LoadingBar } from './LoadingBar.tsx';
     import { MemberCount } from './MemberCount.tsx';
     import { withRoles } from './options.js';
+    import { Page } from './Page.tsx';
     import { SaveStatus } from './SaveStatus.tsx';
     import { ShareWithRoles } from './ShareWithRoles.tsx';
     import { UnsavedChanges } from './UnsavedChanges.tsx';
@@ -144,10 +158,12 @@ const modules: Readonly<Record<string, string>> = {
         <ShareWithRoles /><LinkDevice /><button onClick={revoke}>Revoke</button>
       </GroupProvider>;
     }
+    const Guests = () => <Page id={useParams().id} />;
     createRoot(document.querySelector('#root')).render(
       <BrowserRouter><main><Routes>
         <Route path="/" element={<NewBoard />} />
         <Route path="/counter" element={<App />} />
+        <Route path="/guests/:id" element={<Guests />} />
         <Route path="/roles" element={<Roles />} />
         <Route path="/boards/:id" element={<Board />}><Route index element={<Snippets />} /></Route>
       </Routes></main></BrowserRouter>);`,
@@ -157,7 +173,7 @@ const modules: Readonly<Record<string, string>> = {
 const ofSnippets: Plugin = {
   name: 'snippets',
   enforce: 'pre',
-  resolveId: (id) => (/^\.\/([A-Z]\w+\.tsx|options\.js)$/.test(id) ? `${folder}/${basename(id)}` : null),
+  resolveId: (id) => (/^\.\/([A-Z]\w+\.tsx|guests\.tsx|options\.js)$/.test(id) ? `${folder}/${basename(id)}` : null),
   load(id) {
     if (!id.startsWith(folder)) return null;
     return /^[A-Z]/.test(basename(id)) ? snippetWith(basename(id, '.tsx')) : modules[basename(id)];
@@ -203,6 +219,14 @@ test("the guides' React snippets work with React Compiler @long", async ({ clust
     await group.heal();
     await expect(status(second)).toHaveText('All changes are saved');
     await expect(region(late, 'Unsaved')).toBeEmpty();
+
+    await second.goto(late.url().replace('/boards/', '/guests/'));
+    await expect(second.getByRole('heading', { name: 'Mine' })).toBeVisible();
+    await button(second, 'Submit').click();
+    await expect(leading.getByLabel('Title').first()).toHaveValue('Party');
+    await expect(status(second)).toHaveText('All changes are saved');
+    await button(second, 'Submit').click();
+    await expect(second.locator('.flotilla-sync')).toContainText('Taken');
 
     await second.goto(`${site.url}counter`);
     await button(second, 'start a new counter').click();
