@@ -52,7 +52,7 @@ afterEach(() => {
 });
 
 const create = (folder: string, init: Partial<ProjectInit> = {}) =>
-  createProject({ library: at('library'), example: 'board', folder: at(folder), ...init });
+  createProject({ library: at('library'), source: { kind: 'example', name: 'board' }, folder: at(folder), ...init });
 
 const run = (...args: readonly string[]) =>
   spawnSync(process.execPath, [cli, 'create', ...args], { cwd: at('work'), encoding: 'utf8' });
@@ -180,6 +180,41 @@ test.each(['unknown', '../signaling-server', 'quiz/', 'loggers', 'serve', 'READM
     expect(list('work')).toEqual([]);
   },
 );
+
+test.each([
+  ['--template shared', '"shared" is not a template. Choose one of: react, vue, svelte.\n'],
+  ['--template=', '"" is not a template.'],
+  ['--template board', 'Or use --example board.'],
+  ['--example react', 'Or use --template react.'],
+  ['--template vue --example board', 'but not both'],
+])('refuses %s', (options, message) => {
+  const { status, stderr } = run('project', ...options.split(' '));
+  expect(status).toBe(2);
+  expect(stderr).toContain(message);
+  expect(list('work')).toEqual([]);
+});
+
+test("a template has the shared files and its framework's, with one manifest and no leftovers", async () => {
+  const shared = { type: 'module', scripts: { dev: 'vite', build: 'tsc' }, devDependencies: { vite: '1' } };
+  const own = { scripts: { build: 'vue-tsc' }, devDependencies: { plugin: '2' } };
+  write('library/templates/shared/package.json', JSON.stringify(shared));
+  write('library/templates/vue/package.json', JSON.stringify(own));
+  const paths = ['shared/src/a', 'shared/src/b', 'vue/src/b', 'react/src/c', 'vue/dist/d', 'shared/.dev.vars'];
+  for (const path of paths) write(`library/templates/${path}`, path);
+  await create('work', { source: { kind: 'template', name: 'vue' } });
+  expect([list('work'), list('work/src')]).toEqual([projectFiles, ['a', 'b']]);
+  expect(readFileSync(at('work/src/b'), 'utf8')).toBe('vue/src/b');
+  expect(JSON.parse(readFileSync(at('work/package.json'), 'utf8'))).toMatchObject({
+    type: 'module',
+    scripts: { dev: 'vite', build: 'vue-tsc' },
+    devDependencies: { plugin: '2', vite: '1' },
+  });
+});
+
+test('leaves nothing behind if the package lacks the files of a template', fullTier, async () => {
+  await expect(create('work/a', { source: { kind: 'template', name: 'vue' } })).rejects.toThrow('Install it again');
+  expect(list('work')).toEqual([]);
+});
 
 test('creates the starter in the current folder, and prints the next commands', fullTier, () => {
   const { status, stdout } = run('.');

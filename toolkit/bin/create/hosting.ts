@@ -1,4 +1,4 @@
-/** `flotilla create --hosted`: replaces an example's signaling Worker with a hosting Worker, for `projectFrom`. */
+/** `flotilla create --hosted`: replaces a signaling Worker with a hosting Worker, for `project-files.ts`. */
 import type { Files } from './library.ts';
 
 const workerEdits = [
@@ -19,7 +19,7 @@ Back up the hosted $1 with \`npx flotilla backup SITE_URL ../backup\`, and **kee
 
 `;
 
-/** Whether the files of an example have a signaling Worker. */
+/** Whether the files of an application have a signaling Worker. */
 export const canBeHosted = (files: Files): boolean =>
   files.get('worker.js')?.toString().includes(workerEdits[0][0]) === true;
 

@@ -23,11 +23,20 @@ export interface PackedLibrary {
   readonly tarball: Buffer;
   /** The published files of `examples/`. They exclude what running an example has left, such as keys and data. */
   readonly examples: Files;
+  /** The published files of `templates/`. */
+  readonly templates: Files;
 }
 
 interface PackReport {
   readonly filename: string;
   readonly files: readonly { readonly path: string }[];
+}
+
+/** Returns the files below a folder, by their paths relative to it. */
+export function filesIn(files: Files, folder: string): Files {
+  const prefix = `${folder}/`;
+  const below = [...files].filter(([path]) => path.startsWith(prefix));
+  return new Map(below.map(([path, content]) => [path.slice(prefix.length), content]));
 }
 
 /** Returns the folder of the package. The depth of this module differs between the source and the build. */
@@ -99,12 +108,13 @@ export async function packLibrary(library: string, signal?: AbortSignal): Promis
     stage(library, staging);
     const { filename, files } = await runPack(staging, signal);
     const read = (path: string): Buffer => readFileSync(join(staging, path));
-    const prefix = 'examples/';
-    const paths = files.map(({ path }) => path).filter((path) => path.startsWith(prefix));
+    const paths = files.map(({ path }) => path).filter((path) => /^(examples|templates)\//.test(path));
+    const applications = new Map(paths.map((path) => [path, read(path)]));
     return {
       tarballName: filename,
       tarball: read(filename),
-      examples: new Map(paths.map((path) => [path.slice(prefix.length), read(path)])),
+      examples: filesIn(applications, 'examples'),
+      templates: filesIn(applications, 'templates'),
     };
   } finally {
     rmSync(staging, { recursive: true, force: true, maxRetries: 3 });

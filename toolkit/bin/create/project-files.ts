@@ -1,10 +1,11 @@
-/** Turns the files of an example into those of a project that works outside this repository, for `createProject`. */
+/** Turns a template or an example into a project that works outside this repository, for `createProject`. */
 import { createHash } from 'node:crypto';
 import { isBuiltin } from 'node:module';
 import { canBeHosted, withHosting } from './hosting.ts';
-import type { Files, PackedLibrary } from './library.ts';
+import { type Files, filesIn, type PackedLibrary } from './library.ts';
 import { nextCommands } from './next-commands.ts';
 import { completeReadme, relocate } from './project-readme.ts';
+import { templateFiles } from './templates.ts';
 
 interface Manifest {
   readonly name?: string;
@@ -21,7 +22,7 @@ export interface Project {
   readonly advice: readonly string[];
 }
 
-/** One list serves all examples, because npm omits their own `.gitignore` files from the package. */
+/** One list serves all projects, because npm omits their own `.gitignore` files from the package. */
 const gitignore = `node_modules/
 *.log
 
@@ -78,31 +79,46 @@ function pnpmSettings(allowScripts: Readonly<Record<string, boolean>>): string {
   return `# Only for pnpm. npm reads allowScripts in package.json.\npackages: ['.']\nallowBuilds:\n${decisions.join('')}`;
 }
 
-function filesOf(library: PackedLibrary, example: string): Files {
-  const prefix = `${example}/`;
-  const copied = [...library.examples].filter(([path]) => path.startsWith(prefix));
-  return new Map(copied.map(([path, content]) => [path.slice(prefix.length), content]));
-}
-
 function hostedFilesOf(library: PackedLibrary, example: string): Files {
   const examples = new Set([...library.examples.keys()].map((path) => path.replace(/\/.*/, '')));
-  const choices = [...examples].filter((name) => canBeHosted(filesOf(library, name))).sort();
-  if (choices.includes(example)) return withHosting(filesOf(library, example));
+  const choices = [...examples].filter((name) => canBeHosted(filesIn(library.examples, name))).sort();
+  if (choices.includes(example)) return withHosting(filesIn(library.examples, example));
   throw new Error(
-    `--hosted replaces a signaling Worker, and "${example}" has none. Omit the option, or choose one of: ${choices.join(', ')}.`,
+    `--hosted replaces a signaling Worker, and "${example}" has none. Omit the option, use a --template, or choose one of: ${choices.join(', ')}.`,
   );
 }
 
 const hostingAdvice =
   'If your users are rarely online together, let the Worker store their data: use --hosted, or follow the README.';
 
+interface ProjectOptions {
+  readonly hosted?: boolean;
+}
+
+/** Returns the project for an example. */
 export function projectFrom(
   library: PackedLibrary,
   example: string,
   folderName: string,
-  { hosted = false }: { readonly hosted?: boolean } = {},
+  { hosted = false }: ProjectOptions = {},
 ): Project {
-  const files = new Map(hosted ? hostedFilesOf(library, example) : filesOf(library, example));
+  const files = hosted ? hostedFilesOf(library, example) : filesIn(library.examples, example);
+  return standalone(library, files, folderName);
+}
+
+export function projectFromTemplate(
+  library: PackedLibrary,
+  template: string,
+  folderName: string,
+  { hosted = false }: ProjectOptions = {},
+): Project {
+  const files = templateFiles(library.templates, template);
+  return standalone(library, hosted ? withHosting(files) : files, folderName);
+}
+
+/** Names an application after its folder, and gives it its own copy of the library. */
+function standalone(library: PackedLibrary, application: Files, folderName: string): Project {
+  const files = new Map(application);
   const textOf = (path: string): string => files.get(path)?.toString() ?? '';
   const vendored = `vendor/${library.tarballName}`;
 
@@ -120,7 +136,8 @@ export function projectFrom(
     if (path.endsWith('.md')) files.set(path, relocate(textOf(path), path));
   }
   const commands = nextCommands(manifest.scripts ?? {});
-  files.set('README.md', completeReadme(textOf('README.md'), commands, vendored));
+  const hasReleases = /\breleases\(/.test(textOf('vite.config.ts') + textOf('vite.config.js'));
+  files.set('README.md', completeReadme(textOf('README.md'), { commands, tarball: vendored, hasReleases }));
   files.set('.gitignore', gitignore);
   files.set(vendored, library.tarball);
   return { files, commands, advice: canBeHosted(files) ? [hostingAdvice] : [] };

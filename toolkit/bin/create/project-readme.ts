@@ -1,4 +1,4 @@
-/** Adapts the Markdown of an example to a project outside this repository, for `projectFrom`. */
+/** Adapts the Markdown of a template or an example to a project outside this repository, for `project-files.ts`. */
 import { posix } from 'node:path';
 
 /** Points links that leave the example to the installed package, and installs Flotilla from `vendor`. */
@@ -12,7 +12,23 @@ export function relocate(markdown: string, path: string): string {
     .replaceAll('npm install --install-links ~/flotilla', 'npm install');
 }
 
-export function completeReadme(readme: string, commands: readonly string[], tarball: string): string {
+const migrations = 'node_modules/flotilla/docs/guides/migrations.md';
+const replayWarning = `## Before you publish
+
+**Editing the reducer after a deployment changes stored results, and can lose data**, because members replay their stored commands with
+the new code. Before the first deployment, [set up releases](${migrations}#set-up-releases), or
+[write versions by hand](${migrations}#versioning-by-hand).`;
+
+interface ReadmeFacts {
+  readonly commands: readonly string[];
+  /** The path of the packed library in the project. */
+  readonly tarball: string;
+  /** Whether the project has the Vite plugin `releases`. */
+  readonly hasReleases: boolean;
+}
+
+export function completeReadme(readme: string, { commands, tarball, hasReleases }: ReadmeFacts): string {
+  const warning = hasReleases ? [] : [replayWarning];
   const run = readme.includes('npm install') ? [] : ['## Run', ['```sh', ...commands, '```'].join('\n')];
   const library =
     `Flotilla is not on npm, so this project installs it from \`${tarball}\`. Commit that file. After\n` +
@@ -23,5 +39,5 @@ export function completeReadme(readme: string, commands: readonly string[], tarb
     'Install the file whose name `npm pack` prints last, and commit it with `package.json` and the lock file. Without the\n' +
       "file's name, npm keeps the old code if the version is the same. Then read [Upgrading](node_modules/flotilla/docs/upgrading.md).",
   ];
-  return `${[readme.trimEnd(), ...run, '## The copy of Flotilla', library, ...update].join('\n\n')}\n`;
+  return `${[readme.trimEnd(), ...run, ...warning, '## The copy of Flotilla', library, ...update].join('\n\n')}\n`;
 }
