@@ -1,10 +1,11 @@
 /** Implements `SyncTracker.draft`: keeps typed text from the first keystroke until its command is stored. */
 import { validateFunction } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
-import type { Changes, Drafts, SyncContext } from './context.ts';
+import type { Changes, Drafts, Sent, SyncContext } from './context.ts';
 import { DraftStore, type StoredDraft } from './draft-store.ts';
 import type { PageEvent } from './environment.ts';
-import type { Draft } from './types.ts';
+import { blockingError } from './kept-rows.ts';
+import type { Draft, SubmitOptions, Submitted } from './types.ts';
 
 /** How long a page that is closing may need to release its locks. */
 const closingMs = 2000;
@@ -80,6 +81,7 @@ class FieldDrafts implements Drafts {
       },
       type: (text) => this.#type(name, text),
       save: withShown((shown) => this.#save(shown)),
+      submit: (options) => this.#submit(name, options),
       discard: withShown((shown) => this.#discard(shown)),
     };
     return { draft, listeners };
@@ -149,10 +151,19 @@ class FieldDrafts implements Drafts {
     return this.#valueOf(field) === null;
   }
 
+  /** Returns the field's draft, or a new one with the saved text. */
+  #currentOf(field: string): StoredDraft {
+    const shown = this.#shown.get(field);
+    if (shown !== undefined) return shown;
+    const { environment, host } = this.#context;
+    const was = this.#valueOf(field) ?? '';
+    return { id: environment.randomId(), field, text: was, was, index: host.appliedIndex() };
+  }
+
   #type(field: string, text: unknown): void {
     if (typeof text !== 'string') throw new RaftError('INVALID_ARGUMENT', 'the text of a draft must be a string');
     const { environment, host } = this.#context;
-    const { id, was } = this.#shown.get(field) ?? { id: environment.randomId(), was: this.#valueOf(field) ?? '' };
+    const { id, was } = this.#currentOf(field);
     const draft = { id, field, text, was, index: host.appliedIndex() };
     if (this.#phase === 'active' && !this.#locks.has(id)) {
       this.#locks.set(id, environment.lock(this.#store.keyOf(id), closingMs));
@@ -167,18 +178,46 @@ class FieldDrafts implements Drafts {
     const command = this.#commandOf(draft);
     if (this.#isOrphan(draft)) this.#keepOrphan(draft);
     else if (command === null) this.#discard(draft);
-    else if (command !== undefined) this.#send(draft, command);
+    else if (command !== undefined) this.#sendOrKeep(draft, command);
   }
 
-  #send(draft: StoredDraft, command: unknown): void {
+  #submit(field: string, options: SubmitOptions | undefined): Submitted<unknown> {
+    const context = this.#context;
+    const draft = this.#currentOf(field);
+    const { id, text, was } = draft;
+    const isGone = this.#isOrphan(draft);
+    const command = isGone ? null : context.options.drafts?.command({ id, field, text, was }, context.state());
+    if (command !== null) {
+      const submitted = this.#send(draft, command, options);
+      context.environment.fields.submitted(submitted.error === undefined, command);
+      return submitted;
+    }
+    const error = blockingError(context) ?? (isGone ? fieldIsGone() : null);
+    if (error !== null) return { error };
+    this.#discard(draft);
+    return {};
+  }
+
+  #send(draft: StoredDraft, command: unknown, options: SubmitOptions | undefined): Submitted<unknown> {
     // Sending can render at once, and a field that loses the focus then saves again.
-    if (this.#handovers.get(draft.id) === 'running') return;
+    if (this.#handovers.get(draft.id) === 'running') return {};
     this.#handovers.set(draft.id, 'running');
-    const { error, stored } = this.#changes.send(command, { quiet: true });
-    this.#handovers.delete(draft.id);
-    if (error === undefined) void this.#handOver(draft, stored);
+    let sent: Sent;
+    try {
+      sent = this.#changes.send(command, options);
+    } finally {
+      this.#handovers.delete(draft.id);
+    }
+    const { stored, ...submitted } = sent;
+    if (submitted.error === undefined) void this.#handOver(draft, stored);
+    return submitted;
+  }
+
+  #sendOrKeep(draft: StoredDraft, command: unknown): void {
+    const { error } = this.#send(draft, command, { quiet: true });
+    if (error === undefined) return;
     // The text stays in its field if the user can still save it there, for example by shortening it.
-    else if (this.#valueOf(draft.field) === draft.was) this.#changes.report(error);
+    if (this.#valueOf(draft.field) === draft.was) this.#changes.report(error);
     else this.#keep(draft, command, error);
   }
 

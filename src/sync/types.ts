@@ -82,6 +82,12 @@ export interface Draft extends ReadableStore<string | undefined> {
   readonly type: (text: string) => void;
   /** Submits the text. It stays stored until its command is, and stays in its field if that is refused at once. */
   readonly save: () => void;
+  /**
+   * Submits the form that has this field, as `SyncTracker.submit` does, even if the text is empty or unchanged. The
+   * text stays in its field after an `error`, and otherwise stays stored until its command is.
+   * @throws RaftError INVALID_ARGUMENT for invalid options, and any error of `drafts.command`
+   */
+  readonly submit: (options?: SubmitOptions) => Submitted<unknown>;
   /** Deletes the text. */
   readonly discard: () => void;
 }
