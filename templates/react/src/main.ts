@@ -1,0 +1,8 @@
+import { createElement, StrictMode } from 'react';
+import { createRoot } from 'react-dom/client';
+import { App } from './App.tsx';
+import { showFailure } from './group.ts';
+import './style.css';
+
+const root = createRoot(document.querySelector('#root')!, { onUncaughtError: showFailure });
+root.render(createElement(StrictMode, null, createElement(App)));

@@ -1,0 +1,29 @@
+<!-- Opens the group, and shows the Share button and the sync status above the view. -->
+<script lang="ts">
+  import { useOpenGroup, useSyncStatus } from 'flotilla/svelte';
+  import { type AppGroup, open, showFailure, syncOptions } from './group.ts';
+  import { share } from './share.ts';
+  import View from './View.svelte';
+
+  const opened = useOpenGroup(open);
+  const sync = useSyncStatus(opened, syncOptions);
+  // The view stays mounted while its group reopens, so that its forms keep their input.
+  let group = $state.raw<AppGroup>();
+  $effect.pre(() => {
+    if (opened.current.status === 'open') group = opened.current.group;
+  });
+</script>
+
+<header>
+  <img src="/icon.svg" alt="" width="36" height="36" />
+  <a href="/" target="_blank">New</a>
+  <button disabled={!group} onclick={() => group && share(group)}>Share</button>
+</header>
+<main>
+  <div use:sync.current.show></div>
+  {#if group}
+    <svelte:boundary onerror={showFailure}>
+      <View {group} isBlocked={sync.current.state === 'blocked'} />
+    </svelte:boundary>
+  {/if}
+</main>

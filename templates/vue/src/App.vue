@@ -1,0 +1,25 @@
+<!-- Opens the group, and shows the Share button and the sync status above the view. -->
+<script setup lang="ts">
+import { useOpenGroup, useSyncStatus } from 'flotilla/vue';
+import { computed } from 'vue';
+import { type AppGroup, open, syncOptions } from './group.ts';
+import { share } from './share.ts';
+import View from './View.vue';
+
+const opened = useOpenGroup(open);
+const sync = useSyncStatus(opened, syncOptions);
+// The view stays mounted while its group reopens, so that its forms keep their input.
+const group = computed<AppGroup | undefined>((last) => (opened.value.status === 'open' ? opened.value.group : last));
+</script>
+
+<template>
+  <header>
+    <img src="/icon.svg" alt="" width="36" height="36" />
+    <a href="/" target="_blank">New</a>
+    <button :disabled="!group" @click="group && share(group)">Share</button>
+  </header>
+  <main>
+    <div :ref="sync.show" />
+    <View v-if="group" :group :is-blocked="sync.state === 'blocked'" />
+  </main>
+</template>
