@@ -1,5 +1,5 @@
 /** How the page opens its group: the browsers that share one state. */
-import { explainFailure, openFromUrl, showSyncStatus, type WaitOptions } from 'flotilla';
+import { explainFailure, openFromUrl, showSyncStatus } from 'flotilla';
 import { machine } from './rules.ts';
 
 /** The addresses of the Worker. Vite serves them on your computer. */
@@ -9,7 +9,7 @@ export const network = {
 };
 
 /** Opens the group in the page's address, or a new one. The outbox keeps changes on disk until they are saved. */
-export const open = (progress: WaitOptions) => openFromUrl({ machine, outbox: true, ...network, ...progress });
+export const open = (progress: object) => openFromUrl({ machine, outbox: true, ...network, ...progress });
 export type AppGroup = Awaited<ReturnType<typeof open>>;
 
 /** An outdated tab reloads itself once the site has another build, but never over a half-typed form. */
