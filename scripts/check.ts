@@ -6,7 +6,7 @@ import { runStep } from './steps.ts';
 const checks = {
   lint: 'types and lint',
   api: 'what users can call',
-  starter: 'types and lint of the starter',
+  starter: 'types and lint of the starter and the templates',
   unused: 'unused code',
   layers: 'import directions',
   rules: 'the tests of each rule',

@@ -90,7 +90,7 @@ interface Block {
   readonly code: string;
 }
 
-const pages = ['.', 'docs', 'examples']
+const pages = ['.', 'docs', 'examples', 'templates']
   .flatMap((directory) =>
     (directory === '.' ? readdirSync(directory) : pathsBelow(directory)).map((name) => `${directory}/${name}`),
   )
@@ -285,6 +285,8 @@ test('every CLI option and npm script used in a documentation code block exists'
     const folders = ['.', /^examples\/[^/]+(?=\/)/.exec(name)?.[0] ?? '.'];
     // A block that creates the starter also runs the starter's scripts.
     if (/flotilla create \S+$/m.test(code)) folders.push('examples/board');
+    if (name.startsWith('templates/') || (code.includes(' --template ') && code.includes('flotilla create')))
+      folders.push('templates/shared');
     const manifests = folders.map((each) => `${each}/package.json`).filter((path) => existsSync(path));
     const scripts = manifests.flatMap((path) =>
       Object.keys((JSON.parse(readFileSync(path, 'utf8')) as { readonly scripts?: object }).scripts ?? {}),

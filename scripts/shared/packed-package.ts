@@ -7,6 +7,21 @@ import { at } from './pages.ts';
 
 const run = promisify(execFile);
 
+/** Packing takes seconds, so the projects of one process share the result. */
+let packed: { readonly name: string; readonly content: Buffer } | undefined;
+
+/** Writes the tarball into a folder, and returns its path. */
+async function packInto(folder: string): Promise<string> {
+  if (packed === undefined) {
+    const { stdout } = await run('npm', ['pack', '--silent', '--pack-destination', folder], { cwd: at('') });
+    const name = stdout.trim();
+    packed = { name, content: readFileSync(join(folder, name)) };
+  } else {
+    writeFileSync(join(folder, packed.name), packed.content);
+  }
+  return join(folder, packed.name);
+}
+
 /**
  * Builds the package if necessary, and unpacks it into the `node_modules` of an empty folder.
  * @param others packages that the project needs beside Flotilla's dependencies. Both are linked from the repository.
@@ -16,8 +31,7 @@ export async function installPackedPackage(project: string, others: readonly str
   const target = join(modules, 'flotilla');
   mkdirSync(target, { recursive: true });
   writeFileSync(join(project, 'package.json'), '{ "private": true, "type": "module" }');
-  const { stdout } = await run('npm', ['pack', '--silent', '--pack-destination', project], { cwd: at('') });
-  await run('tar', ['-xzf', join(project, stdout.trim()), '-C', target, '--strip-components', '1']);
+  await run('tar', ['-xzf', await packInto(project), '-C', target, '--strip-components', '1']);
   const manifest = JSON.parse(readFileSync(join(target, 'package.json'), 'utf8')) as { readonly dependencies: object };
   for (const name of [...Object.keys(manifest.dependencies), ...others]) {
     const link = join(modules, name);

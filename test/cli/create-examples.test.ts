@@ -1,4 +1,4 @@
-/** Checks the project that `flotilla create` makes of each example, and the names that it derives from folders. */
+/** Checks the project that `flotilla create` makes of each template and example, and the names that it gives them. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
@@ -7,8 +7,9 @@ import { join, posix } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { findLibrary, listExamples, packLibrary } from '../../toolkit/bin/create/library.ts';
-import { projectFrom, projectName } from '../../toolkit/bin/create/project-files.ts';
+import { projectFrom, projectFromTemplate, projectName } from '../../toolkit/bin/create/project-files.ts';
 import { writeProject } from '../../toolkit/bin/create/project-folder.ts';
+import { templateNames } from '../../toolkit/bin/create/templates.ts';
 
 interface Manifest {
   readonly name: string;
@@ -27,8 +28,38 @@ test.each([false, true])('the starter tells coding assistants where the manual i
   expect(files.get('AGENTS.md')?.toString()).toContain('](node_modules/flotilla/README.md#documentation)');
 });
 
-describe.each(listExamples(findLibrary()))('a project from %s', (example) => {
-  const { files, commands, advice } = projectFrom(packed, example, 'My Project');
+describe.each(templateNames)('the template %s', (template) => {
+  const { files } = projectFromTemplate(packed, template, 'app');
+  const texts = [...files]
+    .filter(([path]) => !path.endsWith('.tgz'))
+    .map(([path, content]) => ({ path, text: content.toString() }));
+  const isSample = (path: string): boolean => /^(src\/(rules(\.test)?\.ts|View\.\w+)|e2e\/view\.spec\.ts)$/.test(path);
+
+  test("names the sample's state and commands only in the rules, the view and their tests", () => {
+    const operations = matches(String(files.get('src/rules.ts')), /z\.literal\('(\w+)'\)/g);
+    expect(operations).not.toEqual([]);
+    const sample = new RegExp(`dinner|guest|seat|\\bop\\b|['"](${operations.join('|')})['"]`, 'i');
+    const naming = texts.filter(({ text }) => sample.test(text)).map(({ path }) => path);
+    expect(naming.filter((path) => !isSample(path))).toEqual([]);
+    expect(naming).toHaveLength(4);
+  });
+
+  test('imports only the machine from the rules elsewhere', () => {
+    const others = texts.filter(({ path }) => !isSample(path));
+    const imported = others.flatMap(({ text }) => matches(text, /import ([^;]+) from '[^']*\/rules(?:\.ts)?'/g));
+    expect(new Set(imported)).toEqual(new Set(['{ machine }']));
+  });
+});
+
+const sources = [
+  ...listExamples(findLibrary()).map((name) => ({ kind: 'example', name, origin: `examples/${name}` })),
+  ...templateNames.map((name) => ({ kind: 'template', name, origin: 'templates/shared' })),
+];
+
+describe.each(sources)('a project from the $kind $name', ({ kind, name, origin }) => {
+  const assemble = kind === 'template' ? projectFromTemplate : projectFrom;
+  const canBeHosted = kind === 'template' || hostable.includes(name);
+  const { files, commands, advice } = assemble(packed, name, 'My Project');
   const textOf = (path: string): string => files.get(path)?.toString() ?? '';
   const paths = [...files.keys()];
   const manifest = JSON.parse(textOf('package.json')) as Manifest;
@@ -36,7 +67,7 @@ describe.each(listExamples(findLibrary()))('a project from %s', (example) => {
   test('is named after its folder, and so is its Worker', () => {
     expect(manifest.name).toBe('my-project');
     if (!files.has('wrangler.json')) return;
-    const original = JSON.parse(readFileSync(`examples/${example}/wrangler.json`, 'utf8')) as object;
+    const original = JSON.parse(readFileSync(`${origin}/wrangler.json`, 'utf8')) as object;
     expect(JSON.parse(textOf('wrangler.json'))).toEqual({ ...original, name: 'my-project' });
   });
 
@@ -66,13 +97,13 @@ describe.each(listExamples(findLibrary()))('a project from %s', (example) => {
     expect(allowed).toEqual(Object.keys(manifest.allowScripts ?? {}));
   });
 
-  test.runIf(!hostable.includes(example))('is refused with --hosted, and does not suggest it', () => {
-    expect(() => projectFrom(packed, example, 'app', { hosted: true })).toThrow(`one of: ${hostable.join(', ')}.`);
+  test.runIf(!canBeHosted)('is refused with --hosted, and does not suggest it', () => {
+    expect(() => assemble(packed, name, 'app', { hosted: true })).toThrow(`one of: ${hostable.join(', ')}.`);
     expect(advice).toEqual([]);
   });
 
-  test.runIf(hostable.includes(example))('differs in three lines and its README with --hosted', () => {
-    const hosted = projectFrom(packed, example, 'My Project', { hosted: true });
+  test.runIf(canBeHosted)('differs in three lines and its README with --hosted', () => {
+    const hosted = assemble(packed, name, 'My Project', { hosted: true });
     const hostedText = (path: string): string => hosted.files.get(path)?.toString() ?? '';
     const sources = paths.filter((path) => !/\.(md|tgz)$/.test(path));
     const changed = sources.flatMap((path) => {
@@ -91,7 +122,7 @@ describe.each(listExamples(findLibrary()))('a project from %s', (example) => {
     const renamed = textOf('README.md').replace('## Let the Worker host ', '## The Worker hosts ');
     expect(headings(hostedText('README.md'))).toEqual(headings(renamed));
     expect(hostedText('README.md')).toContain('](node_modules/flotilla/docs/guides/hosting-worker.md) covers');
-    expect(hostedText('README.md')).not.toMatch(/signalingWorker|--hosted/);
+    expect(hostedText('README.md')).not.toMatch(/signalingWorker|--hosted|the hosted the/);
     expect([advice, hosted.advice]).toEqual([[expect.stringContaining('--hosted')], []]);
   });
 
@@ -99,6 +130,13 @@ describe.each(listExamples(findLibrary()))('a project from %s', (example) => {
     expect(commands.slice(0, 2)).toEqual(['npm install', expect.stringMatching(/^npm (start|run dev)$/)]);
     const named = matches([...commands, textOf('README.md')].join('\n'), /npm (?:run |(?=start|test))([\w:-]+)/g);
     expect(Object.keys(manifest.scripts)).toEqual(expect.arrayContaining(named));
+  });
+
+  test('either has releases, or warns of editing a deployed reducer', () => {
+    const configs = paths.filter((path) => path.includes('.config.'));
+    const hasPlugin = configs.some((path) => /\breleases\b.* from 'flotilla\/vite'/.test(textOf(path)));
+    const warning = /^## Before you publish\n.*changes stored results.*#set-up-releases.*#versioning-by-hand/ms;
+    expect(warning.test(textOf('README.md'))).toBe(!hasPlugin);
   });
 
   test('has a README that works outside this repository', () => {
@@ -118,7 +156,7 @@ describe.each(listExamples(findLibrary()))('a project from %s', (example) => {
   test('lets Git track all of its files, and ignore what the example ignores', () => {
     const folder = mkdtempSync(join(tmpdir(), 'flotilla-example-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
-    const own = `examples/${example}/.gitignore`;
+    const own = `${origin}/.gitignore`;
     const patterns = existsSync(own) ? matches(readFileSync(own, 'utf8'), /^\/?([^#!\s]\S*?)\/?$/gm) : [];
     const ignored = ['node_modules', ...patterns].map((pattern) => `${pattern.replaceAll('*', 'x')}/file`);
     const empty = [...paths, ...new Set(ignored)].map((path) => [path, ''] as const);

@@ -1,4 +1,4 @@
-/** Assembles a template for `flotilla create`: the files of `templates/shared`, and over them those of one framework. */
+/** Assembles a template for `flotilla create`: the files of `templates/shared`, and those of one framework. */
 import { type Files, filesIn } from './library.ts';
 
 export const templateNames: readonly string[] = ['react', 'vue', 'svelte'];
