@@ -13,7 +13,7 @@ const wideComment = /^(?=.{121})[ \t]*(?:\/\/|\/?\*).*/gmu;
 /** The pages that build an example, and name files relative to its folder. */
 const projects: Readonly<Record<string, string>> = {
   'docs/full-stack.md': 'examples/auction',
-  'docs/getting-started.md': 'examples/board',
+  'docs/getting-started.md': 'templates/shared',
   'docs/guides/migrations.md': 'examples/board',
   'docs/guides/vite.md': 'examples/board',
   'docs/upgrading.md': 'examples/board',
