@@ -15,8 +15,9 @@ export function relocate(markdown: string, path: string): string {
 const migrations = 'node_modules/flotilla/docs/guides/migrations.md';
 const replayWarning = `## Before you publish
 
-**Editing the reducer after a deployment changes stored results, and can lose data**, because members replay their stored commands with
-the new code. Before the first deployment, [set up releases](${migrations}#set-up-releases), or
+**Editing the reducer after a deployment changes stored results, and can lose data**, because members replay their
+stored commands with the new code. Before the first deployment,
+[set up releases](${migrations}#set-up-releases), or
 [write versions by hand](${migrations}#versioning-by-hand).`;
 
 interface ReadmeFacts {
