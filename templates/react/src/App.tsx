@@ -1,12 +1,13 @@
-/** Opens the group, and shows the Share button and the sync status above the view. */
+/** Opens the group in the page's address, or a new one. Shows the Share button and the sync status above the view. */
+import { openFromUrl } from 'flotilla';
 import { GroupProvider, useOpenGroup, useSyncStatus } from 'flotilla/react';
 import { useState } from 'react';
-import { type AppGroup, open, syncOptions } from './group.ts';
+import { type AppGroup, options, syncOptions } from './group.ts';
 import { share } from './share.ts';
 import { View } from './View.tsx';
 
 export function App() {
-  const opened = useOpenGroup(open, 'app');
+  const opened = useOpenGroup(openFromUrl, options);
   const { state, show } = useSyncStatus(opened, syncOptions);
   // The view stays mounted while its group reopens, so that its forms keep their input.
   const [group, setGroup] = useState<AppGroup>();

@@ -1,16 +1,17 @@
 /** How the page opens its group: the browsers that share one state. */
-import { explainFailure, openFromUrl, showSyncStatus } from 'flotilla';
+import { explainFailure, type Group, type MachineDefinition, showSyncStatus } from 'flotilla';
 import { machine } from './rules.ts';
 
-/** The addresses of the Worker. Vite serves them on your computer. */
-export const network = {
+export const options = {
+  machine,
+  outbox: true, // changes stay on disk until they are saved, so that they survive a reload
+  // The addresses of the Worker. Vite serves them on your computer.
   signaling: '/signaling',
   iceServers: () => fetch('/ice-servers').then((response) => response.json()),
 };
 
-/** Opens the group in the page's address, or a new one. The outbox keeps changes on disk until they are saved. */
-export const open = (progress: object) => openFromUrl({ machine, outbox: true, ...network, ...progress });
-export type AppGroup = Awaited<ReturnType<typeof open>>;
+/** An open group, with the types of your rules. */
+export type AppGroup = typeof machine extends MachineDefinition<infer S, infer C, infer R> ? Group<S, C, R> : never;
 
 /** An outdated tab reloads itself once the site has another build, but never over a half-typed form. */
 export const syncOptions = { checkForUpdate: '/' };

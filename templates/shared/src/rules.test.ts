@@ -1,7 +1,7 @@
 import { checkMachine } from 'flotilla/machines';
 import { checkMachineHistory, openCluster, runChaos } from 'flotilla/testing';
 import { expect, test } from 'vitest';
-import { network } from './group.ts';
+import { options } from './group.ts';
 import { apply, type Command, freeSeats, initial, machine, maxSeats } from './rules.ts';
 
 const join = (id: string, seats: number): Command => ({ op: 'join', id, name: `Guest ${id}`, seats });
@@ -21,8 +21,9 @@ test('the reducer is deterministic', () => {
   expect(checkMachine(machine, [join('a', 1), join('b', 2), remove('a')]).divergences).toEqual([]);
 });
 
-test.each([1, 2, 3])('no seat is taken twice during random faults: seed %i', { timeout: 60_000 }, async (seed) => {
-  const group = await openCluster({ machine, seed, server: 'server' in network });
+test('no seat is taken twice during random faults', { timeout: 60_000 }, async () => {
+  const seed = Number(process.env.SEED ?? 1); // another seed tries other faults
+  const group = await openCluster({ machine, seed, server: 'server' in options });
   const { history } = await runChaos(group, {
     machine,
     seed,

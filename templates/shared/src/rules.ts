@@ -15,7 +15,7 @@ export const hasGuest = ({ guests }: State, id: string) => guests.some((guest) =
 // The caller creates the id, so that the reducer can refuse a duplicate. The form shows the schema's messages.
 const id = z.string().max(36);
 const name = z.string().trim().min(1, 'Enter your name.').max(40, 'Use at most 40 characters.');
-const seats = z.int('Enter a whole number.').min(1, 'Take at least one seat.');
+const seats = z.number({ message: 'Enter a number.' }).int('Enter a whole number.').min(1, 'Take at least one seat.');
 const schema = z.discriminatedUnion('op', [
   z.object({ op: z.literal('join'), id, name, seats }),
   z.object({ op: z.literal('remove'), id }),

@@ -1,11 +1,12 @@
-<!-- Opens the group, and shows the Share button and the sync status above the view. -->
+<!-- Opens the group in the page's address, or a new one. Shows the Share button and the sync status above the view. -->
 <script lang="ts">
+  import { openFromUrl } from 'flotilla';
   import { useOpenGroup, useSyncStatus } from 'flotilla/svelte';
-  import { type AppGroup, open, showFailure, syncOptions } from './group.ts';
+  import { type AppGroup, options, showFailure, syncOptions } from './group.ts';
   import { share } from './share.ts';
   import View from './View.svelte';
 
-  const opened = useOpenGroup(open);
+  const opened = useOpenGroup(openFromUrl, options);
   const sync = useSyncStatus(opened, syncOptions);
   // The view stays mounted while its group reopens, so that its forms keep their input.
   let group = $state.raw<AppGroup>();
@@ -20,7 +21,7 @@
   <button disabled={!group} onclick={() => group && share(group)}>Share</button>
 </header>
 <main>
-  <div use:sync.current.show></div>
+  <div {@attach sync.current.show}></div>
   {#if group}
     <svelte:boundary onerror={showFailure}>
       <View {group} isBlocked={sync.current.state === 'blocked'} />

@@ -1,12 +1,13 @@
-<!-- Opens the group, and shows the Share button and the sync status above the view. -->
+<!-- Opens the group in the page's address, or a new one. Shows the Share button and the sync status above the view. -->
 <script setup lang="ts">
+import { openFromUrl } from 'flotilla';
 import { useOpenGroup, useSyncStatus } from 'flotilla/vue';
 import { computed } from 'vue';
-import { type AppGroup, open, syncOptions } from './group.ts';
+import { type AppGroup, options, syncOptions } from './group.ts';
 import { share } from './share.ts';
 import View from './View.vue';
 
-const opened = useOpenGroup(open);
+const opened = useOpenGroup(openFromUrl, options);
 const sync = useSyncStatus(opened, syncOptions);
 // The view stays mounted while its group reopens, so that its forms keep their input.
 const group = computed<AppGroup | undefined>((last) => (opened.value.status === 'open' ? opened.value.group : last));
