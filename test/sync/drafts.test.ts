@@ -61,6 +61,37 @@ test('restores a draft of the 0.8.0 starter, but no saved or damaged one', async
   expect(browser.pages.stored.has(`draft ${board} Saved`)).toBe(false);
 });
 
+test('`submit` returns a refusal to the form, and keeps the text stored until its command is', async () => {
+  const tab = await browser.open();
+  title(tab).type('Too long');
+  expect(() => title(tab).submit({ expiresInMs: -1 })).toThrow('expiresInMs');
+  expect(title(tab).submit({ quiet: true }).error?.userMessage).toBe('Shorten it.');
+  expect(title(tab).getSnapshot()).toBe('Too long');
+  expect(noticesOf(tab)).toEqual([]);
+  title(tab).type('Trip');
+  expect(Object.keys(title(tab).submit())).toEqual(['proposed']);
+  expect(title(tab).getSnapshot()).toBeUndefined();
+  expect(browser.storedDrafts()).toEqual(['Trip']);
+  await settle();
+  expect(tab.group.state).toEqual({ title: 'Trip' });
+  expect(browser.storedDrafts()).toEqual([]);
+});
+
+test('`submit` checks the command of an untouched field', async () => {
+  const tab = await browser.open(undefined, { drafts: { command: () => ['title', 'Too long'] } });
+  expect(title(tab).submit().error?.code).toBe('REJECTED');
+  expect(noticesOf(tab)).toMatchObject([{ kind: 'error' }]);
+});
+
+test('`submit` sends nothing for saved text, and fails for a removed field or a stopped group', async () => {
+  const tab = await browser.open();
+  expect(title(tab).submit()).toEqual({});
+  expect(tab.sync.draft('gone').submit().error?.userMessage).toContain('removed');
+  tab.group.close();
+  await settle();
+  expect(title(tab).submit().error?.code).toBe('CLOSED');
+});
+
 test('a refused draft stays in its field, unless that has changed meanwhile', async () => {
   const tab = await browser.open();
   title(tab).type('Too long');
