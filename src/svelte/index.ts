@@ -190,7 +190,7 @@ export function useVersions<State, Command, Result, Value>(
 /**
  * Tracks the group with `trackSync`, and returns its status with `submit` and `show`. Given the result of
  * `useOpenGroup`, it also says why the group has not opened, and offers to reopen a stopped one.
- * Render the default view with `<div use:sync.current.show></div>`.
+ * Render the default view with `<div {@attach sync.current.show}></div>`, or with `use:` before Svelte 5.29.
  * @throws RaftError INVALID_ARGUMENT
  */
 export function useSyncStatus<State, Command, Result, Value>(
