@@ -19,11 +19,28 @@ type Ports = Readonly<Record<'files' | 'signaling' | 'turn' | 'tls' | 'site', nu
 /** The test's machine has the packages, and `startServices` starts them. */
 const sudo = 'sudo() { case $1 in apt-get|systemctl) ;; *) "$@" ;; esac; }';
 
+/** Writes the Worker that Wrangler would upload to the folder `uploaded`. */
+export const bundleWorker = 'node_modules/.bin/wrangler deploy --dry-run --outdir uploaded';
+
+/** The `npx` of `flotilla deploy`, which therefore releases and builds, but uploads nothing. It is first in PATH. */
+const npx = `#!/bin/sh
+PATH=\${PATH#*:}
+case "$*" in *wrangler*) exec ${bundleWorker} ;; *) exec npx "$@" ;; esac
+`;
+
+/** `flotilla deploy` refuses Node 20, for which npm has installed an older Wrangler. */
+const newNode = "Object.defineProperty(process.versions, 'node', { value: '22.19.0' });";
+
 const isListening = (port: number): Promise<boolean> =>
   new Promise((done) => {
-    const socket = connect(port, '127.0.0.1', () => socket.end(() => done(true)));
+    const socket = connect(port, 'localhost', () => socket.end(() => done(true)));
     socket.on('error', () => done(false));
   });
+
+function tutorialSections(first: number, last: number): string {
+  const sections = readFileSync(at('docs/tutorial.md'), 'utf8').split(/^## /m);
+  return sections.slice(first, last + 1).join('');
+}
 
 export class TutorialSteps {
   readonly ports: Ports;
@@ -51,10 +68,14 @@ export class TutorialSteps {
     this.ports = ports;
     const gitConfig = join(root, 'gitconfig');
     writeFileSync(gitConfig, '[user]\nname = Test\nemail = test@example.org\n');
+    this.#save('bin/new-node.cjs', newNode);
+    writeFileSync(join(root, 'bin/npx'), npx, { mode: 0o755 });
     this.#env = {
       ...process.env,
+      // In CI, `flotilla release` only checks.
+      CI: undefined,
       // Vite has set NODE_ENV when it built the pages of the tests.
-      NODE_ENV: 'development',
+      NODE_ENV: undefined,
       npm_config_prefer_offline: 'true',
       GIT_CONFIG_GLOBAL: gitConfig,
       // These stop wrangler's requests to other hosts. Its banner checks for updates.
@@ -101,8 +122,20 @@ export class TutorialSteps {
 
   /** Performs the tutorial's numbered sections from `first` to `last`. */
   async follow(first: number, last: number): Promise<void> {
-    const sections = readFileSync(at('docs/tutorial.md'), 'utf8').split(/^## /m);
-    await this.#perform(sections.slice(first, last + 1).join(''));
+    await this.#perform(tutorialSections(first, last));
+  }
+
+  /** Saves and edits the files of a section, and skips its commands. */
+  async writeFilesOf(section: number): Promise<void> {
+    await this.#perform(tutorialSections(section, section).replaceAll(/```sh\n[^`]*```/g, ''));
+  }
+
+  /** Serves the last deployment in workerd, and returns its address. */
+  async serveDeployment(): Promise<string> {
+    const port = this.ports.site;
+    await this.stopServers();
+    await this.start(`npx wrangler dev uploaded/worker.js --port ${port}`, port);
+    return `http://localhost:${port}`;
   }
 
   async deployOnOwnMachine(): Promise<void> {
@@ -125,9 +158,10 @@ export class TutorialSteps {
 
   #adapted(text: string): string {
     const { files, signaling, turn, tls, site } = this.ports;
+    const bin = join(this.#root, 'bin');
     const replacements: Readonly<Record<string, string | number>> = {
       'install flotilla': `install ${this.tarball}`,
-      'wrangler deploy': 'wrangler deploy --dry-run --outdir uploaded',
+      'npx flotilla deploy': `PATH=${bin}:$PATH node -r ${bin}/new-node.cjs node_modules/.bin/flotilla deploy`,
       'signal.example.org:3478': `127.0.0.1:${turn}`,
       'signal.example.org': `127.0.0.1:${tls}`,
       'https://github.com/you/shopping.git': join(this.#root, 'github.git'),
@@ -149,12 +183,12 @@ export class TutorialSteps {
     writeFileSync(path, text);
   }
 
-  /** Applies a diff in which each removed line is followed by its replacement. */
+  /** Applies a diff in which each added line follows one removed or unchanged line. */
   #edit(name: string, diff: string): void {
-    for (const [, removed = '', added = ''] of diff.matchAll(/^-(.*)\n\+(.*)/gm)) {
+    for (const [, sign, line = '', added = ''] of diff.matchAll(/^([- ])(.*)\n\+(.*)/gm)) {
       const text = readFileSync(resolve(this.folder, name), 'utf8');
-      expect(text, name).toContain(removed);
-      this.#save(name, text.replace(removed, added));
+      expect(text, name).toContain(line);
+      this.#save(name, text.replace(line, sign === '-' ? added : `${line}\n${added}`));
     }
   }
 

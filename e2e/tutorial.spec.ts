@@ -9,7 +9,8 @@ import type * as Flotilla from '../src/index.ts';
 import { decompress, extract, releases } from '../test/released/archives.ts';
 import { expect, test as base } from './fixtures.ts';
 import { LocalCloudflare } from './local-cloudflare.ts';
-import { TutorialSteps } from './tutorial-steps.ts';
+import { oldPage } from './tutorial-old-page.ts';
+import { bundleWorker, TutorialSteps } from './tutorial-steps.ts';
 import { expectWorkerRoutes } from './worker-routes.ts';
 
 const test = base.extend<{ steps: TutorialSteps; visitor: () => Promise<Page> }>({
@@ -32,7 +33,6 @@ test.describe.configure({ timeout: 600_000 });
 const isMissing = (command: string): boolean => spawnSync(command, ['--version']).error !== undefined;
 
 async function add(page: Page, text: string): Promise<void> {
-  await expect(page.getByRole('status')).not.toContainText('Opening');
   await page.getByLabel('What to buy').fill(text);
   await page.getByRole('button', { name: 'Add' }).click();
 }
@@ -90,7 +90,6 @@ test('the tutorial leads from an empty folder to a Worker with TLS and TURN @lon
     const ben = await visitor();
     const address = `http://localhost:${steps.ports.files}`;
     await expect.poll(async () => (await fetch(`${address}/main.js`)).status).toBe(200);
-    await expectWorkerRoutes(address);
     await share(`${address}/boards/7`, first, ben);
 
     // The creator leaves, and sees all changes after returning.
@@ -102,22 +101,15 @@ test('the tutorial leads from an empty folder to a Worker with TLS and TURN @lon
     await ann.goto(link);
     for (const page of [ben, ann]) await expect(page.getByRole('listitem')).toContainText(['bread', 'eggs']);
 
-    // One browser reloads with an edited reducer, while the other still runs the old one.
-    const path = join(steps.folder, 'public/list.js');
+    // Vite reloads both pages, which replay their commands with the edited reducer.
+    const path = join(steps.folder, 'list.js');
     const reducer = readFileSync(path, 'utf8');
-    const currentTag = async (): Promise<string | null> => (await fetch(`${address}/list.js`)).headers.get('etag');
-    const oldTag = await currentTag();
     writeFileSync(path, reducer.replace(/\[\.\.\.others, (.*?)]/, '[$1, ...others]'));
-    await expect.poll(async () => (await fetch(`${address}/list.js`)).text()).toContain('...others]');
-    // Wrangler serves the new text at once, but confirms a browser's cached copy until it has noticed the edit.
-    await expect.poll(currentTag).not.toBe(oldTag);
-    await ann.reload();
+    for (const page of [ann, ben]) await expect(page.getByRole('listitem')).toContainText(['eggs', 'bread']);
     await add(ben, 'tea');
-    await expect(ann.getByRole('listitem')).toContainText(['tea', 'eggs', 'bread']);
-    await ben.reload();
-    await expect(ben.getByRole('listitem')).toContainText(['tea', 'eggs', 'bread']);
-    writeFileSync(path, reducer);
+    for (const page of [ann, ben]) await expect(page.getByRole('listitem')).toContainText(['tea', 'eggs', 'bread']);
     for (const page of [ann, ben]) await page.close();
+    writeFileSync(path, reducer);
 
     const late = await visitor();
     // A visit without an invite creates nothing, and a link that is pasted into that tab still opens.
@@ -125,7 +117,7 @@ test('the tutorial leads from an empty folder to a Worker with TLS and TURN @lon
     await expect(late.getByRole('button', { name: 'Start a new list' })).toBeVisible();
     expect(await late.evaluate(() => indexedDB.databases())).toEqual([]);
     await late.goto(link);
-    await expect(late.getByRole('status')).toContainText('waiting for someone');
+    await expect(late.locator('#status')).toContainText('waiting for someone');
     await late.goto('about:blank');
     await late.goto(link.slice(0, -9));
     await expect(late.getByRole('alert')).toContainText('link');
@@ -135,9 +127,10 @@ test('the tutorial leads from an empty folder to a Worker with TLS and TURN @lon
 
   await steps.follow(6, 6);
   test.skip(isMissing('turnserver'), 'the relay needs a package: apt-get install coturn');
-  writeFileSync(join(steps.folder, 'public/blank.html'), '<!doctype html>');
+  steps.run('cp node_modules/flotilla/dist/flotilla.js dist');
+  writeFileSync(join(steps.folder, 'dist/blank.html'), '<!doctype html>');
   for (const release of releases) {
-    writeFileSync(join(steps.folder, `public/${release}.js`), decompress(release, 'library.br'));
+    writeFileSync(join(steps.folder, `dist/${release}.js`), decompress(release, 'library.br'));
   }
   const cloudflare = new LocalCloudflare(steps);
   const { site } = cloudflare;
@@ -185,10 +178,78 @@ test('the tutorial leads from an empty folder to a Worker with TLS and TURN @lon
   }
 });
 
+test("the tutorial's list keeps its items, drafts and refused changes across deployments @long", async ({
+  steps,
+  visitor,
+}) => {
+  const expectSaved = (page: Page) => expect(page.getByRole('status')).toHaveText('All changes are saved');
+  const expectItems = (page: Page, items: string[]) => expect(page.locator('li label')).toHaveText(items);
+  await steps.follow(1, 4);
+  expect(() => steps.run('FLOTILLA_BUILD=production npx vite build')).toThrow('no release');
+  await steps.follow(6, 6);
+  const site = await steps.serveDeployment();
+  await expectWorkerRoutes(site);
+  const ann = await visitor();
+  const ben = await visitor();
+  await share(`${site}/lists/7`, ann, ben);
+  const link = ann.url();
+  await add(ann, '  ');
+  await expect(ann.getByRole('alert')).toHaveText('Type what to buy.');
+  await add(ann, 'milk');
+  await expectSaved(ann);
+  const items = ['milk', 'bread', 'milk'];
+
+  await test.step('a new rule takes effect, and changes no stored result', async () => {
+    await ben.getByLabel('What to buy').fill('<b>tea');
+    await steps.follow(7, 7);
+    await steps.serveDeployment();
+    await ann.reload();
+    await expect(ann.getByLabel('Update of the list')).toContainText('earlier rules');
+    await Promise.all([ben.waitForEvent('load'), ben.getByRole('button', { name: 'Reload' }).click()]);
+    await expect(ann.getByLabel('Update of the list')).toBeEmpty();
+    await add(ann, 'milk');
+    await expect(ann.getByRole('alert')).toHaveText('That is already on the list.');
+    await expect(ann.getByLabel('What to buy')).toHaveValue('milk');
+    await expect(ben.getByLabel('What to buy')).toHaveValue('<b>tea');
+    await ben.getByRole('button', { name: 'Add' }).click();
+    items.push('<b>tea');
+    for (const page of [ann, ben]) await expectItems(page, items);
+  });
+
+  await test.step('the page opens while the site is down, and keeps a change that is refused later', async () => {
+    await expectSaved(ben);
+    await ben.evaluate(async () => (await navigator.serviceWorker.ready).scope);
+    await ben.goto('about:blank');
+    await add(ann, 'eggs');
+    await expectSaved(ann);
+    await steps.stopServers();
+    await ben.goto(link);
+    await expectItems(ben, items);
+    await add(ben, 'eggs');
+    items.push('eggs');
+    await expect(ben.getByRole('status')).toContainText(/cannot be reached.*1 unsaved change/);
+    await steps.serveDeployment();
+    await ben.reload();
+    await expect(ben.getByLabel('Refused changes to the list')).toContainText(/add eggs.*Not saved: That is already/);
+    await ben.getByRole('button', { name: 'Discard' }).click();
+    await expectSaved(ben);
+  });
+
+  await test.step('with hosting, a newcomer without WebRTC gets the results of both releases', async () => {
+    await steps.follow(9, 9);
+    await steps.serveDeployment();
+    for (const page of [ann, ben]) await page.reload();
+    const newcomer = await visitor();
+    await newcomer.addInitScript(() => Reflect.deleteProperty(window, 'RTCPeerConnection'));
+    await newcomer.goto(link);
+    await expectItems(newcomer, items);
+  });
+});
+
 test("flotilla/playwright tests the tutorial's site against its default Worker @long", async ({ steps, cluster }) => {
   await steps.follow(1, 4);
-  const url = `http://localhost:${steps.ports.files}/`;
-  await expect.poll(async () => (await fetch(`${url}main.js`)).status).toBe(200);
+  await steps.follow(6, 6);
+  const url = await steps.serveDeployment();
   const group = await cluster({
     members: 2,
     url,
@@ -205,12 +266,12 @@ test("flotilla/playwright tests the tutorial's site against its default Worker @
 function installRelease(steps: TutorialSteps): () => void {
   const folder = join(steps.folder, 'node_modules/flotilla');
   const exports = { './signaling-worker': './src/server/edge/signaling/index.js' };
-  steps.run('mv node_modules/flotilla current');
+  steps.run('mkdir dist; mv node_modules/flotilla current');
   extract('29316d1d', 'node.br', folder);
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ type: 'module', exports }));
-  writeFileSync(join(steps.folder, 'public/flotilla.js'), decompress('29316d1d', 'library.br'));
+  writeFileSync(join(steps.folder, 'dist/flotilla.js'), decompress('29316d1d', 'library.br'));
   return () => {
-    steps.run('cp current/dist/flotilla.js public; rm -r node_modules/flotilla; mv current node_modules/flotilla');
+    steps.run('cp current/dist/flotilla.js dist; rm -r node_modules/flotilla; mv current node_modules/flotilla');
   };
 }
 
@@ -227,19 +288,17 @@ test('a list from the signaling Worker of 0.6.0 is hosted after three lines and 
   steps,
   visitor,
 }) => {
-  // On localhost, `developmentMode` would be active.
   const site = `https://pages.test:${steps.ports.site}`;
   const deploy = async (): Promise<void> => {
     await steps.stopServers();
+    steps.run(`cp network.js dist; ${bundleWorker}`);
     const command = `npx wrangler dev uploaded/worker.js --local-protocol https --port ${steps.ports.site}`;
     await steps.start(command, steps.ports.site);
   };
   await steps.follow(1, 1);
   const update = installRelease(steps);
-  await steps.follow(2, 6);
-  // A page that was written for 0.6.0 lacks this option, which that release refuses as unknown.
-  const main = join(steps.folder, 'public/main.js');
-  writeFileSync(main, `${readFileSync(main, 'utf8').replace('earlyCommit: true,', '')}globalThis.group = group;\n`);
+  await steps.writeFilesOf(2);
+  writeFileSync(join(steps.folder, 'dist/index.html'), oldPage);
   await deploy();
   const ann = await visitor();
   const ben = await visitor();
@@ -254,7 +313,7 @@ test('a list from the signaling Worker of 0.6.0 is hosted after three lines and 
   });
 
   update();
-  await steps.follow(8, 8);
+  await steps.writeFilesOf(9);
   await deploy();
 
   await test.step('the other browser waits until the last leaver has visited', async () => {
@@ -297,6 +356,7 @@ test("the tutorial's page runs on a static host, with Caddy and coturn on an own
     'the deployment needs more packages: apt-get install caddy coturn',
   );
   await steps.follow(1, 1);
+  await steps.writeFilesOf(2);
   await steps.follow(3, 4);
   await steps.deployOnOwnMachine();
   const ann = await visitor();
