@@ -75,7 +75,9 @@ async function withPreview(use: (address: string) => Promise<void>): Promise<voi
   try {
     for await (const line of createInterface(server.stdout)) {
       const address = /Local: +(\S+)/.exec(line)?.[1];
-      if (address !== undefined) return await use(address);
+      if (address === undefined) continue;
+      await use(address);
+      return;
     }
     throw new Error('`vite preview` has ended before it listened');
   } finally {
