@@ -2,12 +2,12 @@
  * Tests the recipes in `examples/` as a user gets them by copying a folder: outside this repository, with the packed
  * package and only the declared dependencies.
  */
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Page } from 'playwright/test';
-import { createServer, type ViteDevServer } from 'vite';
+import { createServer, preview, type ViteDevServer } from 'vite';
 import { openBrowser } from '../scripts/shared/chromium.ts';
 import { at } from '../scripts/shared/pages.ts';
 import { folderOf } from './application-folder.ts';
@@ -234,6 +234,50 @@ for (const recipe of recipes) {
     } finally {
       await friend?.close();
       await server.close();
+    }
+  });
+}
+
+for (const framework of ['svelte', 'vue']) {
+  test(`a deployment of the ${framework} example keeps the votes, and upgrades the poll @long`, async ({
+    browserContext,
+    signaling,
+  }) => {
+    const root = join(folder, `deployed-${framework}`);
+    cpSync(at(folderOf(framework)), root, { recursive: true });
+    const edit = (file: string, from: string, to: string): void =>
+      writeFileSync(join(root, file), readFileSync(join(root, file), 'utf8').replace(from, to));
+    // This stands for a developer's computer: in CI, no release is made.
+    const env = { ...process.env, CI: 'false', NODE_ENV: undefined, FLOTILLA_BUILD: 'production' };
+    const options = { cwd: root, env, encoding: 'utf8', stdio: 'pipe' } as const;
+    const release = () => execFileSync(join(folder, 'node_modules/.bin/flotilla'), ['release'], options);
+    const build = () => execFileSync('npm', ['run', 'build'], options);
+    edit(`App.${framework}`, "'ws://127.0.0.1:8787'", `'${signaling.url}', iceServers: []`);
+    expect(build).toThrow('has no release');
+    release();
+    build();
+
+    const site = await preview({ configFile: false, root, preview: { host: '127.0.0.1', port: 0 } });
+    try {
+      const page = await browserContext.newPage();
+      await page.goto(site.resolvedUrls?.local[0] ?? '');
+      await page.getByLabel('A film').fill('Alien');
+      await button(page, 'Suggest').click();
+      await expect(button(page, 'Alien')).toHaveText('Alien: 1');
+      await expect(page.locator('.flotilla-sync')).toHaveText('All changes are saved');
+
+      edit('films.ts', '(votes[command] ?? 0) + 1', '(votes[command] ?? 0) + 10');
+      expect(build).toThrow('flotilla release');
+      expect(release()).not.toContain('Not checked');
+      build();
+      await page.reload();
+      // A pending upgrade would add a notice.
+      await expect(page.locator('.flotilla-sync')).toHaveText('All changes are saved');
+      await expect(button(page, 'Alien')).toHaveText('Alien: 1');
+      await button(page, 'Alien').click();
+      await expect(button(page, 'Alien')).toHaveText('Alien: 11');
+    } finally {
+      await site.close();
     }
   });
 }

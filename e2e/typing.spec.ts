@@ -24,6 +24,7 @@ function instrumented(folder: string): Plugin {
     transform(code, id) {
       if (!id.includes(`/${folder}/`) || id.includes('?')) return null;
       return code
+        .replace('outbox: true, ', '')
         .replace("'ws://127.0.0.1:8787'", options)
         .replaceAll('defineMachine({', `$& ...(${query}.has('guarded') && { may: 'editor' }),`)
         .replace(".join(', ')", ".join(console.debug('status rendered') ?? ', ')");
@@ -77,7 +78,7 @@ for (const framework of ['react', 'vue', 'svelte']) {
       let renders = 0;
       for (const { page } of [a, b]) page.on('console', (line) => line.text() === 'status rendered' && renders++);
       await edit(nameOf(b.page));
-      await expect(a.page.getByRole('status')).toContainText(edited);
+      await expect(a.page.getByRole('status').first()).toContainText(edited);
       expect(renders).toBeGreaterThan(0);
 
       renders = 0;

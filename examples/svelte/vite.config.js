@@ -1,3 +1,4 @@
 import { svelte } from '@sveltejs/vite-plugin-svelte';
+import { releases } from 'flotilla/vite';
 
-export default { plugins: [svelte()] };
+export default { plugins: [releases('films.ts', { export: 'films', strict: true }), svelte()] };

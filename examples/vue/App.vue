@@ -1,15 +1,21 @@
 <script setup>
 import { openFromUrl } from 'flotilla';
-import { hooksFor, useOpenGroup } from 'flotilla/vue';
+import { hooksFor, useOpenGroup, useSyncStatus } from 'flotilla/vue';
+import 'flotilla/sync-status.css';
 import Films from './Films.vue';
 import { films } from './films.ts';
 
-const opened = useOpenGroup(openFromUrl, { machine: films, signaling: 'ws://127.0.0.1:8787' });
+const opened = useOpenGroup(openFromUrl, { machine: films, outbox: true, signaling: 'ws://127.0.0.1:8787' });
 hooksFor(films).provideGroup(opened);
+// Shows what is saved, and upgrades the poll after a deployment.
+const sync = useSyncStatus(opened, {
+  noun: 'poll',
+  checkForUpdate: location.pathname,
+  describe: (command) => command.title ?? command,
+});
 </script>
 
 <template>
-  <p v-if="opened.stopped">{{ opened.stopped.userMessage }} <button @click="opened.reopen">Open again</button></p>
-  <Films v-else-if="opened.status === 'open'" />
-  <p v-else>{{ opened.error?.userMessage ?? opened.waiting?.reason ?? 'Opening…' }}</p>
+  <Films v-if="opened.status === 'open' && !opened.stopped" :submit="sync.submit" :blocked="sync.state === 'blocked'" />
+  <div :ref="sync.show" />
 </template>

@@ -8,7 +8,10 @@ export interface Poll {
 /** A vote for a film, or a new title. */
 export type Command = string | { readonly title: string };
 
-/** Opens stored polls of version 1, whose title is fixed until `group.upgrade()`. A new application can delete it. */
+/**
+ * Opens stored polls of version 1. A new application can delete it, with `version`, `previous` and the conversions
+ * below: `flotilla release` assigns the versions of a build, and keeps the migrations in its own folder.
+ */
 const withoutTitle = defineMachine({
   name: 'films',
   initial: {},
@@ -22,6 +25,7 @@ const withoutTitle = defineMachine({
 export const films: MachineDefinition<Poll, Command, null> = developmentMode(
   defineMachine({
     name: 'films',
+    pinned: true,
     version: 2,
     previous: withoutTitle,
     migrate: (votes) => ({ title: 'Film night', votes }),

@@ -1,3 +1,4 @@
 import vue from '@vitejs/plugin-vue';
+import { releases } from 'flotilla/vite';
 
-export default { plugins: [vue()] };
+export default { plugins: [releases('films.ts', { export: 'films', strict: true }), vue()] };
