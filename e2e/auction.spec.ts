@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
-import type { Browser, Page } from 'playwright/test';
+import type { Browser, Locator, Page } from 'playwright/test';
 import { freePort } from '../scripts/shared/free-port.ts';
 import { at } from '../scripts/shared/pages.ts';
 import { edgeTools } from '../test/server/edge/runtime.ts';
@@ -18,6 +18,8 @@ const { NODE_ENV: _mode, ...environment } = process.env;
 let folder = '';
 let port = '';
 let origin = '';
+/** The smallest raise in the project's rules. */
+let increment = 10;
 
 const guide = readFileSync(at('docs/full-stack.md'), 'utf8');
 const blocks = guide.matchAll(/^`(\S+)`\n\n```\w+\n(.*?)^```$/gms);
@@ -27,12 +29,22 @@ const quickly = ['--silent', '--prefer-offline', '--no-audit', '--no-fund'];
 const npm = (...args: readonly string[]): string =>
   execFileSync('npm', args, { cwd: folder, encoding: 'utf8', env: environment, stdio: ['ignore', 'pipe', 2] });
 
+/** Runs npm as a developer who deploys: in CI, no release is made. */
+function deploying(...args: readonly string[]): string {
+  const env = { ...environment, CI: 'false', FLOTILLA_BUILD: 'production' };
+  return execFileSync('npm', args, { cwd: folder, encoding: 'utf8', env, stdio: 'pipe' });
+}
+
+const release = (): string => deploying('exec', '--no', 'flotilla', 'release');
+const build = (): string => deploying('run', 'build');
+
 function edit(file: string, from: string, to: string): void {
   const path = join(folder, file);
   writeFileSync(path, readFileSync(path, 'utf8').replace(from, to));
 }
 
 test.beforeAll(async () => {
+  test.setTimeout(600_000);
   folder = mkdtempSync(join(tmpdir(), 'flotilla-auction-'));
   port = String(await freePort());
   origin = `http://localhost:${port}`;
@@ -43,7 +55,9 @@ test.beforeAll(async () => {
   edit('package.json', '3000', port);
   const packed = npm('pack', '--silent', at('')).trim();
   npm('install', ...quickly, `./${packed}`);
-  npm('run', 'build');
+  expect(build).toThrow('has no release');
+  release();
+  build();
 });
 
 test.afterEach(({ browser }) => Promise.all(browser.contexts().map((context) => context.close())));
@@ -55,7 +69,7 @@ test('the page has the files of the example and the commands of these tests, and
   expect(files).toEqual(new Map(names.map((name) => [name, readFileSync(join(cwd, name), 'utf8')])));
   for (const command of ['install flotilla', 'run dev', 'run build', 'start', 'run edge'])
     expect(guide).toContain(`npm ${command}\n`);
-  npm('install', ...quickly, '--no-save', 'svelte-check@4', 'typescript@6', '@types/node@20');
+  npm('install', ...quickly, '--no-save', 'svelte-check@4', '@types/node@20');
   execFileSync('npx', ['svelte-check'], { cwd: folder, env: environment, stdio: 'inherit' });
 });
 
@@ -81,6 +95,9 @@ async function run(script: string, ...args: readonly string[]) {
 }
 
 const click = (page: Page, name: string): Promise<void> => page.getByRole('button', { name }).click();
+
+/** Who leads or has won. The second status is that of `useSyncStatus`. */
+const standing = (page: Page): Locator => page.getByRole('status').first();
 
 async function signIn(browser: Browser, address: string, name: string, javaScriptEnabled = true): Promise<Page> {
   const page = await browser.newPage({ javaScriptEnabled });
@@ -116,10 +133,12 @@ const countdownError = (page: Page, endsAt: number): Promise<number> =>
     return Math.abs(Number.parseInt(timer.textContent, 10) - (deadline - Date.now()) / 1000);
   }, endsAt);
 
-for (const [runtime, script] of [
+const runtimes = [
   ['Node', 'start'],
   ['workerd', 'edge'],
-] as const) {
+] as const;
+
+for (const [runtime, script] of runtimes) {
   test(`in ${runtime}, bidders see each other, and the countdown is right after a reload @long`, async ({
     browser,
   }) => {
@@ -128,11 +147,11 @@ for (const [runtime, script] of [
     const { address, endsAt } = await sell(ann, 600);
     const bob = await signIn(browser, address, 'Bob');
     await click(bob, 'Bid $10');
-    await expect(ann.getByRole('status')).toHaveText('Bob leads with $10');
+    await expect(standing(ann)).toHaveText('Bob leads with $10');
     const bidAt = Date.now();
     await expect(ann.getByText('Watching: Ann, Bob')).toBeVisible();
     const plain = await signIn(browser, address, 'Cy', false);
-    await expect(plain.getByRole('status')).toHaveText('Bob leads with $10');
+    await expect(standing(plain)).toHaveText('Bob leads with $10');
     expect(await (await fetch(address)).text()).not.toContain('sextant');
 
     // A clock that restarted at the last command would be behind by this much.
@@ -150,7 +169,7 @@ for (const [runtime, script] of [
     const ann = await signIn(browser, origin, 'Ann');
     const { address, endsAt } = await sell(ann, 30);
     await click(ann, 'Bid $10');
-    await expect(ann.getByRole('status')).toHaveText('Ann leads with $10');
+    await expect(standing(ann)).toHaveText('Ann leads with $10');
     await ann.close();
     await first.stop();
     await using _second = await run(script);
@@ -165,17 +184,53 @@ for (const [runtime, script] of [
   });
 }
 
+for (const [runtime, script] of runtimes) {
+  test(`in ${runtime}, raising the smallest bid keeps the winner, and upgrades a running auction @long`, async ({
+    browser,
+  }) => {
+    test.setTimeout(600_000);
+    const price = increment;
+    await using first = await run(script);
+    const bob = await signIn(browser, origin, 'Bob');
+    const running = await sell(bob, 3600);
+    await click(bob, 'Bid');
+    await expect(standing(bob)).toHaveText(`Bob leads with $${price}`);
+    const ann = await signIn(browser, origin, 'Ann');
+    const finished = await sell(ann, 15);
+    await click(ann, 'Bid');
+    await expect(standing(ann)).toHaveText(`Sold to Ann for $${price}`);
+    expect(await (await fetch(`${origin}/flotilla-releases.json`)).text()).toContain('"1001-');
+    await first.stop();
+
+    increment *= 5;
+    edit('src/lib/auction.ts', `increment = ${price};`, `increment = ${increment};`);
+    expect(build).toThrow('flotilla release');
+    expect(release()).not.toContain('Not checked');
+    build();
+    await using _second = await run(script);
+    const cy = await signIn(browser, finished.address, 'Cy');
+    await expect(cy.getByText('Watching: Ann, Cy')).toBeVisible();
+    for (const page of [ann, cy]) await expect(standing(page)).toHaveText(`Sold to Ann for $${price}`);
+
+    // A visible page reloads itself only if an upgrade has halted it.
+    await cy.goto(running.address);
+    await click(bob, `Bid $${price + increment}`);
+    await expect(standing(cy)).toHaveText(`Bob leads with $${price + increment}`);
+  });
+}
+
 test('in `vite dev`, an edit of the machine restarts the server, and the auction continues @long', async ({
   browser,
 }) => {
   rmSync(join(folder, 'flotilla-data'), { recursive: true, force: true });
+  edit('src/lib/auction.ts', `increment = ${increment};`, 'increment = 10;');
   await using _server = await run('dev', '--port', port);
   const ann = await signIn(browser, origin, 'Ann');
   await sell(ann, 600);
   await click(ann, 'Bid $10');
-  await expect(ann.getByRole('status')).toHaveText('Ann leads with $10');
+  await expect(standing(ann)).toHaveText('Ann leads with $10');
   edit('src/lib/auction.ts', 'author.id', 'author.id.toUpperCase()');
-  await expect(ann.getByRole('status')).toHaveText('ANN leads with $10');
+  await expect(standing(ann)).toHaveText('ANN leads with $10');
   await click(ann, 'Bid $20');
-  await expect(ann.getByRole('status')).toHaveText('ANN leads with $20');
+  await expect(standing(ann)).toHaveText('ANN leads with $20');
 });

@@ -1,9 +1,11 @@
 // The production server in Node.
 import { createServer } from 'flotilla/server';
+import { auction } from './releases/index.ts';
 import { options } from './src/lib/server/options.ts';
 
 process.env.ORIGIN ??= `http://localhost:${process.env.PORT ?? 3000}`;
-const flotilla = await createServer({ ...options, url: process.env.ORIGIN + options.url, keepVote: true });
+const url = process.env.ORIGIN + options.url;
+const flotilla = await createServer({ ...options, url, machines: () => auction, keepVote: true });
 const { server: sveltekit } = await import('./build/index.js');
 flotilla.attach(sveltekit.server);
 process.on('sveltekit:shutdown', () => flotilla.close());

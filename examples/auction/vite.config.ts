@@ -1,6 +1,12 @@
 import adapter from '@sveltejs/adapter-node';
 import { sveltekit } from '@sveltejs/kit/vite';
-import { flotilla } from 'flotilla/vite';
+import { flotilla, releases } from 'flotilla/vite';
 import { options } from './src/lib/server/options.ts';
 
-export default { plugins: [sveltekit({ adapter: adapter() }), flotilla(options)] };
+export default {
+  plugins: [
+    releases('src/lib/auction.ts', { export: 'auction', strict: true }),
+    sveltekit({ adapter: adapter() }),
+    flotilla(options),
+  ],
+};

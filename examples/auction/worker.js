@@ -2,9 +2,10 @@
 import { edgeServer } from 'flotilla/edge';
 import { Server } from './.svelte-kit/output/server/index.js';
 import { manifest } from './.svelte-kit/output/server/manifest.js';
+import { auction } from './releases/index.ts';
 import { options } from './src/lib/server/options.ts';
 
-const flotilla = edgeServer(options);
+const flotilla = edgeServer({ ...options, machines: () => auction });
 const sveltekit = new Server(manifest);
 
 export const { GroupObject } = flotilla;

@@ -1,9 +1,13 @@
 import { defineMachine, developmentMode } from 'flotilla';
 import { z } from 'zod';
 
+/** The smallest amount by which a bid must raise the price. */
+export const increment = 10;
+
 export const auction = developmentMode(
   defineMachine({
     name: 'auction',
+    pinned: true,
     initial: { item: '', price: 0, bidder: '', endsAt: 0, closedAt: null as number | null },
     command: z.discriminatedUnion('op', [
       z.object({ op: z.literal('start'), item: z.string().min(1).max(80), seconds: z.number().int().min(1).max(1e6) }),
@@ -20,7 +24,7 @@ export const auction = developmentMode(
         case 'bid':
           // A bid can arrive between the deadline and `close`.
           if (time >= lot.endsAt) throw new Error('The auction has ended.');
-          if (command.price <= lot.price) throw new Error('Someone else was faster.');
+          if (command.price < lot.price + increment) throw new Error('Someone else was faster.');
           return { state: { ...lot, price: command.price, bidder: author.id }, result: null };
         case 'close':
           return { state: { ...lot, closedAt: time }, result: null };

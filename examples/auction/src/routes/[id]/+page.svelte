@@ -1,7 +1,9 @@
 <script lang="ts">
-  import { openRoom, RaftError } from 'flotilla';
-  import { useConnection, useOpenGroup, usePresence, useReplicated } from 'flotilla/svelte';
-  import { auction } from '$lib/auction';
+  import { openRoom } from 'flotilla';
+  import { useOpenGroup, usePresence, useReplicated, useSyncStatus } from 'flotilla/svelte';
+  import 'flotilla/sync-status.css';
+  import { version } from '$app/environment';
+  import { auction, increment } from '$lib/auction';
 
   const { data } = $props();
   const opened = useOpenGroup(
@@ -10,7 +12,15 @@
     () => data.server,
   );
   const replicated = useReplicated(opened, { initial: () => data.lot });
-  const connection = useConnection(opened, (status) => status.problem);
+  const sync = useSyncStatus(opened, {
+    noun: 'auction',
+    // A refused bid is out of date, so it is not kept for a retry.
+    onError: () => false,
+    async checkForUpdate() {
+      const site = await (await fetch('/_app/version.json', { cache: 'no-store' })).json();
+      return site.version !== version && site.version;
+    },
+  });
   const presence = usePresence(opened, ({ all }) => all.flatMap(({ user }) => user ?? []));
   $effect(() => presence.set({}));
 
@@ -18,7 +28,6 @@
   const lot = $derived(replicated.current);
   const watching = $derived(new Set(presence.current));
   let problem = $state('');
-  const sentenceOf = (error: unknown): string => (error instanceof RaftError ? error.userMessage : String(error));
 
   // This only redraws the countdown. The machine's `due` ends the auction.
   let time = $derived(data.time);
@@ -29,26 +38,21 @@
 
   function bid() {
     problem = '';
-    group?.propose({ op: 'bid', price: lot.price + 10 }).catch((error) => (problem = error.userMessage));
+    group?.propose({ op: 'bid', price: lot.price + increment }).catch((error) => (problem = error.userMessage));
   }
 </script>
 
-<h1>{opened.current.stopped ? 'Auction' : lot.item}</h1>
-{#if opened.current.stopped}
-  <p role="status">{opened.current.stopped.userMessage}</p>
-  <button onclick={opened.current.reopen}>Open again</button>
-{:else if lot.closedAt === null}
-  <p role="timer">{Math.max(0, Math.ceil((lot.endsAt - time) / 1000))} s left</p>
-  <p role="status">{lot.bidder ? `${lot.bidder} leads with $${lot.price}` : 'No bids yet'}</p>
-  <button disabled={!group} onclick={bid}>Bid ${lot.price + 10}</button>
-{:else}
-  <p role="status">{lot.bidder ? `Sold to ${lot.bidder} for $${lot.price}` : 'Not sold'}</p>
-  <p>Closed on {new Date(lot.closedAt).toUTCString()}</p>
+{#if opened.current.status === 'opening' || sync.current.state !== 'blocked'}
+  <h1>{lot.item}</h1>
+  {#if lot.closedAt === null}
+    <p role="timer">{Math.max(0, Math.ceil((lot.endsAt - time) / 1000))} s left</p>
+    <p role="status">{lot.bidder ? `${lot.bidder} leads with $${lot.price}` : 'No bids yet'}</p>
+    <button disabled={!group} onclick={bid}>Bid ${lot.price + increment}</button>
+  {:else}
+    <p role="status">{lot.bidder ? `Sold to ${lot.bidder} for $${lot.price}` : 'Not sold'}</p>
+    <p>Closed on {new Date(lot.closedAt).toUTCString()}</p>
+  {/if}
+  <p role="alert">{problem}</p>
+  {#if watching.size > 0}<p>Watching: {[...watching].sort().join(', ')}</p>{/if}
 {/if}
-{#if !opened.current.stopped}
-  <p aria-live="polite">
-    {opened.current.status === 'opening' ? opened.current.waiting?.reason : connection.current}
-  </p>
-{/if}
-<p role="alert">{opened.current.status === 'failed' ? sentenceOf(opened.current.error) : problem}</p>
-{#if watching.size > 0}<p>Watching: {[...watching].sort().join(', ')}</p>{/if}
+<div use:sync.current.show></div>
