@@ -60,6 +60,9 @@ function createPlugin(settings: ReleaseSettings, isWorker = false): ReleasesPlug
       const edited = build.transform(code, id);
       return edited === null ? null : { code: edited, map: null };
     },
+    buildEnd(error?: Error): void {
+      if (!error) build.checkAfterLoading();
+    },
     generateBundle(this: BuildContext): void {
       for (const asset of build.assets) this.emitFile(asset);
     },

@@ -27,6 +27,12 @@ export interface PreparedBuild {
   readonly transform: Transform;
   /** The files to add to the build. */
   readonly assets: readonly Asset[];
+  /**
+   * Call once the build has read all modules. The check loads Vite's configuration in another process, where plugins
+   * can rewrite their generated files: SvelteKit's server would get another version than its pages, which then fail.
+   * @throws Refusal
+   */
+  checkAfterLoading(): void;
 }
 
 interface Replacement {
@@ -122,12 +128,14 @@ export async function prepareBuild(
   // The site comes first, because a stale checkout must pull before it releases.
   if (kind === 'production' && ownsList) await checkLiveSites(config);
   const replacement = await chooseMachine(config, working, kind);
-  if (kind === 'production' && !isWorker) checkTypes(config, settings);
 
   const source = ownsList && kind !== 'preview' ? releaseListOf(config) : null;
   return {
     transform: replaceMachine(working, replacement),
     assets: source === null ? [] : [{ type: 'asset', fileName: listFile, source }],
+    checkAfterLoading() {
+      if (kind === 'production' && !isWorker) checkTypes(config, settings);
+    },
   };
 }
 
