@@ -18,4 +18,4 @@
 {#if opened.current.status === 'open' && !opened.current.stopped}
   <Films submit={sync.current.submit} blocked={sync.current.state === 'blocked'} />
 {/if}
-<div use:sync.current.show></div>
+<div {@attach sync.current.show}></div>

@@ -55,4 +55,4 @@
   <p role="alert">{problem}</p>
   {#if watching.size > 0}<p>Watching: {[...watching].sort().join(', ')}</p>{/if}
 {/if}
-<div use:sync.current.show></div>
+<div {@attach sync.current.show}></div>
