@@ -83,7 +83,12 @@ async function describeSite({ database, index, settings }: ServerDeps, key: Stor
     keys: { server: key.all(), host: await hostKeysOf(database, index) },
     maxGroupBytes: Math.min(Number.MAX_SAFE_INTEGER, settings.maxGroupBytes),
     maxUploadBytes: maxUploadBytes(settings),
-    groups: (await index.all()).map(([id, { usedAt, restore }]) => ({ id, usedAt, restore })),
+    groups: (await index.all()).map(([id, { usedAt, restore, handedOverBytes }]) => ({
+      id,
+      usedAt,
+      restore,
+      isHandedOver: handedOverBytes !== undefined,
+    })),
     tombstones: [...index.tombstones.all],
   };
 }
