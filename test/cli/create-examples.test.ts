@@ -77,6 +77,8 @@ describe.each(sources)('a project from the $kind $name', ({ kind, name, origin }
     const isAvailable = (id: string, importer: string): boolean => {
       // SvelteKit generates these.
       if (/^(\.\/)?\$|^\.\/(build|\.cloudflare|\.svelte-kit)\//.test(id)) return true;
+      // `flotilla release` generates this file, so the README must say to run that.
+      if (id === './releases/index.ts') return textOf('README.md').includes('npx flotilla release');
       // A build script copies this file, and `@/` is the root of a Next.js project.
       if (id === '/flotilla.js') return true;
       if (id.startsWith('@/')) return isAvailable(`.${id.slice(1)}`, 'package.json');
