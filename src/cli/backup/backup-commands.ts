@@ -1,16 +1,22 @@
 /** `flotilla backup` and `flotilla restore`: copy the groups of a hosting Worker to a folder, and back. */
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import { writeLines } from '../../../signaling-server/operations/output.ts';
 import { finish } from '../command-line.ts';
+import type { BackupOptions } from './back-up-site.ts';
 import type { RestoreOptions } from './restore-site.ts';
 import { tokenVariable, WorkerClient } from './worker-client.ts';
 
 const siteHelp = 'the address of the site, such as https://board.example.workers.dev';
 const afterHelp = `
 Reads the operator's token from the environment variable ${tokenVariable}.
-Exit status: 0 if complete, 1 if some groups need attention, 2 if the command failed.`;
+Exit status: 0 if complete, 1 if a group is missing or outdated, 2 if the command failed.`;
 
 const print = (line: string): void => writeLines(process.stdout, line);
+
+function parseDays(text: string): number {
+  if (/^[1-9]\d*$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('It must be a whole number of days, at least 1.');
+}
 
 export function addBackup(program: Command): void {
   program
@@ -22,11 +28,16 @@ export function addBackup(program: Command): void {
     )
     .argument('<site>', siteHelp)
     .argument('<folder>', 'a new folder, or an earlier backup of the same site')
+    .option(
+      '--keep-days <n>',
+      'keep earlier generations of each group, from the last n days on which it has changed',
+      parseDays,
+    )
     .addHelpText('after', afterHelp)
-    .action((site: string, folder: string) =>
+    .action((site: string, folder: string, options: BackupOptions) =>
       finish(async () => {
         const { backUpSite } = await import('./back-up-site.ts');
-        return (await backUpSite(new WorkerClient(site, process.env[tokenVariable]), folder, print)) ? 0 : 1;
+        return (await backUpSite(new WorkerClient(site, process.env[tokenVariable]), folder, options, print)) ? 0 : 1;
       }),
     );
   program

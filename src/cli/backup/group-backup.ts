@@ -4,11 +4,12 @@
  * - A store is verified before it gets its name, and is in the manifest before an older one is deleted.
  * - An older store is deleted only if the new one continues it. After a recovery it may have commands that the group
  *   lacks, so it stays.
+ * - Generations are deleted last, and only those of a group whose current store is kept.
  */
-import { configurationIn } from '../../core/configuration.ts';
+import { configurationIn, membersOf } from '../../core/configuration.ts';
 import { relationOf } from '../../identity/group-generation.ts';
 import type { HostIdentity } from '../../identity/host-keys.ts';
-import type { GroupId, HostId } from '../../ids.ts';
+import { type GroupId, type HostId, hostOf } from '../../ids.ts';
 import { inWriteOrder, nameOfStore } from '../../server/hosting/backup/backup-folder.ts';
 import type { OpenedBackup } from '../../server/hosting/backup/folder-content.ts';
 import type { SiteGroup } from '../../server/hosting/backup/site-transfer.ts';
@@ -19,10 +20,17 @@ import { replay } from '../../server/hosting/recovery/store-replay.ts';
 import { isMoreUpToDate } from '../../server/hosting/recovery/uncommitted-tail.ts';
 import { storedIn } from '../../storage/cross-tab-database.ts';
 import { BackupFile } from '../../storage/read-backup.ts';
+import type { Generations } from './generations.ts';
+import { newestStoreOf } from './inventory.ts';
 import { type SiteFolder, verifyStore } from './site-folder.ts';
 import type { WorkerClient } from './worker-client.ts';
 
-export type Outcome = 'saved' | 'unchanged' | 'without data' | 'failed';
+export interface SavedGroup {
+  readonly outcome: 'saved' | 'unchanged';
+  readonly store: string;
+  /** Whether the group has data, but the Worker is not among its members. */
+  readonly excludesWorker: boolean;
+}
 
 export class GroupBackup {
   readonly #worker: WorkerClient;
@@ -38,38 +46,69 @@ export class GroupBackup {
     this.#identity = identity;
   }
 
-  /** @param present the group's stores in the folder */
-  async save({ id, usedAt, restore }: SiteGroup, present: readonly string[]): Promise<Outcome> {
+  /**
+   * Resolves to null if the Worker has no data of the group.
+   * @param present the group's stores in the folder
+   */
+  async save(
+    { id, usedAt }: SiteGroup,
+    present: readonly string[],
+    generations: Generations | null,
+  ): Promise<SavedGroup | null> {
     const folder = this.#folder;
-    if (restore === 'awaited') throw new Error('its restore is unfinished: run `flotilla restore` again');
     const before = await folder.intactManifest(id, () => undefined);
     const earlier = await this.#readStores(id, inWriteOrder(present, before));
     const isIntact =
       before?.isDeleted === false && present.length > 0 && before.stores.every((name) => earlier.get(name));
-    if (isIntact && usedAt !== null && usedAt === before.usedAt) return 'unchanged';
+    const newestName = newestStoreOf(before) ?? '';
+    const newest = earlier.get(newestName);
+    if (isIntact && newest && usedAt !== null && usedAt === before.usedAt) {
+      await generations?.advanceTo(newestName);
+      return { outcome: 'unchanged', store: newestName, excludesWorker: this.#excludesWorker(newest) };
+    }
 
     const files = await this.#worker.download(id);
-    if (files === null || !(await hasConfiguration(files.store))) return 'without data';
+    if (files === null || !(await hasConfiguration(files.store))) return null;
     const { manifest, store } = files;
     const latest = await verifyStore(store, id, this.#hosts);
     const name = await this.#freeName(id);
     await writeDurably(folder.files, folder.pathOf(name), [new Uint8Array(await store.arrayBuffer())]);
 
     const kept = [...earlier].filter(([, old]) => old !== null && !isContinuedBy(old, latest)).map(([old]) => old);
+    // A run without generations may have saved the stores that this one replaces.
+    for (const [old, opened] of earlier) {
+      if (opened !== null && (old === newestName || !kept.includes(old))) await generations?.keep(old);
+    }
     const replayed = manifest.secrets && (await replay(this.#identity, id, latest)).checkpoint;
     const checkpoint = latestOf(replayed, manifest.checkpoint, before?.checkpoint ?? null);
     await folder.writeManifest(id, { ...manifest, checkpoint, stores: [...kept, name] });
     for (const old of present) if (!kept.includes(old)) await this.#discard(old, earlier.get(old) === null);
-    return 'saved';
+    await generations?.advanceTo(name);
+    return { outcome: 'saved', store: name, excludesWorker: this.#excludesWorker(latest) };
   }
 
-  /** Keeps a restore from bringing back an empty group that has expired, which would take a place. */
-  async markIfExpired(id: GroupId, present: readonly string[]): Promise<void> {
+  #excludesWorker(store: OpenedBackup): boolean {
+    const members = membersOf(configurationIn(store.state));
+    return !isEmpty(store) && !members.some((member) => this.#hosts.includes(hostOf(member)));
+  }
+
+  /**
+   * Keeps a restore from bringing back an empty group that has expired, which would take a place.
+   * @returns whether the group counts as expired
+   */
+  async markIfExpired(id: GroupId, present: readonly string[]): Promise<boolean> {
     const manifest = await this.#folder.intactManifest(id, () => undefined);
-    if (manifest === null || manifest.isDeleted) return;
+    if (manifest === null) return false;
+    if (manifest.isDeleted) return true;
     const stores = [...(await this.#readStores(id, present)).values()];
-    const isEmpty = stores.every((store) => store?.state.start.index === 0 && !store.state.entries.some(mayBeCommand));
-    if (isEmpty && stores.length > 0) await this.#folder.writeManifest(id, { ...manifest, isDeleted: true });
+    const isExpired = stores.length > 0 && stores.every((store) => store !== null && isEmpty(store));
+    if (isExpired) await this.#folder.writeManifest(id, { ...manifest, isDeleted: true });
+    return isExpired;
+  }
+
+  async usableStores(id: GroupId, present: readonly string[]): Promise<readonly string[]> {
+    const stores = await this.#readStores(id, present);
+    return present.filter((name) => stores.get(name) !== null);
   }
 
   /** Returns each store by its name, or null for one that is unusable. */
@@ -101,6 +140,8 @@ async function hasConfiguration(store: Blob): Promise<boolean> {
   const stored = await storedIn(await BackupFile.open(store));
   return stored !== null && configurationIn(stored.state).voters.length > 0;
 }
+
+const isEmpty = ({ state }: OpenedBackup): boolean => state.start.index === 0 && !state.entries.some(mayBeCommand);
 
 const isContinuedBy = (old: OpenedBackup, latest: OpenedBackup): boolean =>
   relationOf(old.generation, latest.generation) === 'same' && !isMoreUpToDate(old, latest);

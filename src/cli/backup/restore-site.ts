@@ -4,11 +4,13 @@
  */
 import { invalid } from '../../arguments.ts';
 import type { GroupId, HostId } from '../../ids.ts';
-import { inWriteOrder, type Manifest } from '../../server/hosting/backup/backup-folder.ts';
+import { dateOfStore, inWriteOrder, type Manifest } from '../../server/hosting/backup/backup-folder.ts';
 import type { OpenedBackup } from '../../server/hosting/backup/folder-content.ts';
-import type { GroupManifest, RestorePlan, Site, Tombstone } from '../../server/hosting/backup/site-transfer.ts';
+import type { GroupManifest, RestorePlan, Site } from '../../server/hosting/backup/site-transfer.ts';
 import { messageOf } from '../../server/hosting/catalog/server-settings.ts';
 import { isMoreUpToDate } from '../../server/hosting/recovery/uncommitted-tail.ts';
+import { isGenerationsFolder } from './generations.ts';
+import { currentEntry, gapOf, type Inventory, type InventoryEntry, newestStoreOf } from './inventory.ts';
 import { hostIdsOf, type SavedSite, shareKey, SiteFolder, verifyStore } from './site-folder.ts';
 import { type WorkerClient, WorkerFailure } from './worker-client.ts';
 
@@ -30,13 +32,20 @@ interface CheckedFolder extends Pick<RestorePlan, 'tombstones' | 'absent'> {
   readonly groups: readonly CheckedGroup[];
   /** Why files were refused. */
   readonly problems: readonly string[];
+  /** What was found of each group that has files and is not deleted. */
+  readonly found: ReadonlyMap<GroupId, FoundGroup>;
+}
+
+interface FoundGroup {
+  readonly manifest: Manifest | null;
+  readonly usable: readonly string[];
 }
 
 /** How many groups are verified between two lines of progress. */
 const checksPerLine = 100;
 
 /**
- * @returns whether every group is on the Worker with all commands of its backup, or is deleted
+ * @returns whether the backup is complete, and each of its groups is on the Worker with all its commands, or is deleted
  * @throws Error if the folder is refused, or the Worker fails
  */
 export async function restoreSite(
@@ -48,7 +57,11 @@ export async function restoreSite(
   const folder = new SiteFolder(path);
   const saved = await folder.readSite();
   const { keys } = saved;
-  if (keys.server.length === 0 && (await folder.groups()).size === 0) {
+  if (keys.server.length === 0 && isGenerationsFolder(path)) {
+    throw invalid(`${path} has the generations of one group: pass one of its files to \`flotilla rollback\``);
+  }
+  const inventory = await folder.readInventory();
+  if (inventory === null && keys.server.length === 0 && (await folder.groups()).size === 0) {
     throw invalid(`${path} has no backup: pass the folder that \`flotilla backup\` has written`);
   }
   const site = await worker.site();
@@ -60,18 +73,24 @@ export async function restoreSite(
     );
   }
   const check = new FolderCheck(folder, await hostIdsOf(keys), maxStoreBytes(saved, site));
-  const { groups, problems, tombstones, absent } = await check.run(print);
+  const checked = await check.run(inventory, print);
+  const { groups, problems, tombstones, absent } = checked;
+  const gaps = gapsIn(checked, inventory, saved, site);
+  for (const line of describeInventory(path, inventory)) print(line);
+  for (const gap of gaps) print(gap);
   for (const problem of problems) print(`refused: ${problem}`);
   if (problems.length > 0 && options.partial !== true) {
     throw invalid('some files were refused, so nothing was changed. To restore all that is usable, add --partial');
   }
   if (keys.host.length === 0) print(`${path} has no host-key.json, so ${keylessAdvice}`);
+  if (keys.server.length === 0) print(`${path} has no server-key.json, so the Worker keeps its present key`);
 
+  const unsent = new Set(groups.map(({ id }) => id));
   try {
     const reserved = groups.map(({ id, manifest }): GroupManifest => [id, withoutDetails(manifest)]);
     const { imported, deletedAgain } = await worker.sendPlan({ keys, tombstones, absent, groups: reserved });
     for (const id of deletedAgain) print(`${id}: deleted again, because a browser had brought it back`);
-    const counts = await sendGroups(worker, folder, groups, new Set(imported), print);
+    const counts = await sendGroups(worker, folder, groups, new Set(imported), unsent, print);
     const deleted = counts.deleted + tombstones.length;
     print(
       `restored: ${counts.restored}, already present: ${counts.present}, skipped as deleted: ${deleted}, failed: ${counts.failed}`,
@@ -79,11 +98,60 @@ export async function restoreSite(
     if (counts.incomplete > 0)
       print(`${counts.incomplete} of these lack commands of the backup: keep the files named above`);
     if (counts.restored > 0) print('Each restored group accepts writes a few seconds after its next visit');
-    return problems.length + counts.failed + counts.incomplete === 0;
+    const isComplete = problems.length + gaps.length + counts.failed + counts.incomplete === 0;
+    if (!isComplete) print('The restore is incomplete: see the groups and files named above');
+    return isComplete;
   } catch (error) {
+    for (const id of unsent) print(`${id}: not known to be restored`);
     if (!(error instanceof WorkerFailure)) throw error;
     throw new Error(`${error.message}. The restore is unfinished: run the command again to continue`, { cause: error });
   }
+}
+
+function describeInventory(path: string, inventory: Inventory | null): readonly string[] {
+  if (inventory === null) return [`${path} has no inventory, so a group that it lacks may go unnoticed`];
+  const withoutData = inventory.groups.filter(([, entry]) => gapOf(entry, null, []) === null);
+  return [
+    `The inventory of ${path} is from ${new Date(inventory.writtenAt).toUTCString()}`,
+    ...withoutData.map(([id]) => `${id}: the Worker had no data of it then`),
+  ];
+}
+
+/** Returns a line for each group that is missing or outdated in the folder. */
+function gapsIn(
+  { found, tombstones }: CheckedFolder,
+  inventory: Inventory | null,
+  saved: SavedSite,
+  site: Site,
+): readonly string[] {
+  const entries = new Map<GroupId, InventoryEntry>(inventory?.groups);
+  for (const { id, restore } of site.groups) {
+    if (restore !== 'awaited' || found.has(id)) continue;
+    entries.set(id, { store: null, unsaved: 'an earlier restore has announced it, and the Worker waits for it' });
+  }
+  // An interrupted sync can leave the files of a later run beside the inventory of an earlier one.
+  const isAhead = (id: GroupId): boolean => {
+    const store = newestStoreOf(found.get(id)?.manifest ?? null);
+    if (inventory?.isFinal !== true || store === null) return false;
+    return store !== entries.get(id)?.store && dateOfStore(store) > inventory.writtenAt;
+  };
+  const isMixed = [...found.keys()].some(isAhead);
+  const lines = isMixed ? ['The folder has a part of a later backup, whose new groups may be missing'] : [];
+
+  const deleted = new Map([...tombstones, ...site.tombstones]);
+  for (const id of new Set([...entries.keys(), ...found.keys()])) {
+    const { manifest, usable } = found.get(id) ?? { manifest: null, usable: [] };
+    const entry = currentEntry(entries.get(id), manifest);
+    const isExpired = manifest?.isDeleted === true && entry.store === newestStoreOf(manifest);
+    if (deleted.has(id) || isExpired) continue;
+    // `flotilla backup` has always written manifests, unlike `flotilla serve`.
+    const lacksManifest = manifest === null && usable.length > 0 && saved.origin !== undefined;
+    const gap = gapOf(entry, manifest, usable);
+    if (gap !== null) lines.push(`${id}: ${gap}`);
+    else if (lacksManifest) lines.push(`${id}: outdated: the folder lacks its manifest`);
+    else if (isMixed && !isAhead(id)) lines.push(`${id}: possibly outdated: its files are from the earlier backup`);
+  }
+  return lines;
 }
 
 const keylessAdvice = 'an owner must recover each group with access control, and its members must rejoin';
@@ -101,11 +169,13 @@ const withoutDetails = (manifest: Manifest): Manifest => ({ ...manifest, checkpo
 
 type Counts = Record<'restored' | 'present' | 'deleted' | 'failed' | 'incomplete', number>;
 
+/** @param unsent loses each group once its outcome is known */
 async function sendGroups(
   worker: WorkerClient,
   folder: SiteFolder,
   groups: readonly CheckedGroup[],
   imported: ReadonlySet<GroupId>,
+  unsent: Set<GroupId>,
   print: Print,
 ): Promise<Counts> {
   const counts: Counts = { restored: 0, present: 0, deleted: 0, failed: 0, incomplete: 0 };
@@ -119,6 +189,7 @@ async function sendGroups(
       const { outcome, missing } = imported.has(id)
         ? { outcome: 'present' as const, missing: [] }
         : await worker.upload(id, { manifest, store: await folder.loadStore(store) });
+      unsent.delete(id);
       counts[outcome]++;
       if (missing.length === 0) {
         print(`${progress}: ${outcome}`);
@@ -131,6 +202,7 @@ async function sendGroups(
       );
     } catch (error) {
       if (error instanceof WorkerFailure) throw error;
+      unsent.delete(id);
       counts.failed++;
       print(`${progress}: failed: ${messageOf(error)}`);
     }
@@ -146,6 +218,7 @@ class FolderCheck {
   readonly #groups: CheckedGroup[] = [];
   readonly #absent: GroupManifest[] = [];
   readonly #problems: string[] = [];
+  readonly #found = new Map<GroupId, FoundGroup>();
 
   constructor(folder: SiteFolder, hosts: readonly HostId[], maxBytes: number) {
     this.#folder = folder;
@@ -153,16 +226,20 @@ class FolderCheck {
     this.#maxBytes = maxBytes;
   }
 
-  async run(print: Print): Promise<CheckedFolder> {
-    const deleted = await this.#folder.deletedGroups();
-    const tombstones: Tombstone[] = [];
-    for (const id of deleted) tombstones.push([id, await this.#folder.tombstone(id)]);
+  async run(inventory: Inventory | null, print: Print): Promise<CheckedFolder> {
+    const deleted = await this.#folder.tombstones(inventory);
     const groups = [...(await this.#folder.groups())].filter(([id]) => !deleted.has(id));
     for (const [i, [id, stores]] of groups.entries()) {
       if (i % checksPerLine === 0) print(`[${i}/${groups.length}] verifying the files`);
       await this.#checkGroup(id, stores);
     }
-    return { tombstones, groups: this.#groups, absent: this.#absent, problems: this.#problems };
+    return {
+      tombstones: [...deleted],
+      found: this.#found,
+      groups: this.#groups,
+      absent: this.#absent,
+      problems: this.#problems,
+    };
   }
 
   async #checkGroup(id: GroupId, present: readonly string[]): Promise<void> {
@@ -170,17 +247,20 @@ class FolderCheck {
     const manifest = await folder.intactManifest(id, () => this.#refuse(`${id}.manifest`, 'it is damaged'));
     // A listed file that is gone counts as a problem too.
     const names = manifest?.isDeleted === true ? [] : inWriteOrder([...present, ...(manifest?.stores ?? [])], manifest);
+    const usable: string[] = [];
     let newest: { readonly name: string; readonly backup: OpenedBackup } | null = null;
     for (const name of names) {
       try {
         const backup = await verifyStore(await folder.loadStore(name, this.#maxBytes), id, this.#hosts);
         if (manifest !== null && manifest.access !== backup.record.access)
           throw new Error('it belongs to another group');
+        usable.push(name);
         if (newest === null || !isMoreUpToDate(newest.backup, backup)) newest = { name, backup };
       } catch (error) {
         this.#refuse(name, messageOf(error));
       }
     }
+    this.#found.set(id, { manifest, usable });
     if (newest !== null) {
       const stores = [newest.name];
       this.#groups.push({ id, store: newest.name, manifest: { ...(manifest ?? manifestOf(newest.backup)), stores } });

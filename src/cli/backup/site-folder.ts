@@ -1,8 +1,10 @@
 /**
  * The backup folder of a hosting Worker. It has the layout of `backup-folder.ts` and `server-keys.ts`, and also:
  *
- *     site.json    the site's address and size limit, and the keys that the Worker has had before a restore
- *     .gitignore   keeps the whole folder out of Git
+ *     site.json        the site's address, size limit and inventory, and the Worker's keys from before a restore
+ *     inventory.json   the inventory again, because a partial copy may lack either file
+ *     generations/     see `generations.ts`
+ *     .gitignore       keeps the whole folder out of Git
  */
 import { decodeText } from '../../../signaling-server/operations/text-encoding.ts';
 import { invalid } from '../../arguments.ts';
@@ -26,14 +28,18 @@ import {
 import { readFile } from '../../server/hosting/recovery/store-replay.ts';
 import { diskFiles } from '../../server/node/disk-files.ts';
 import { BackupFile } from '../../storage/read-backup.ts';
+import { type Inventory, isInventory } from './inventory.ts';
 
 const siteFile = 'site.json';
+const inventoryFile = 'inventory.json';
 
 interface SiteFile {
   readonly format: string;
   readonly origin: string;
   readonly maxGroupBytes: number;
   readonly formerKeys: KeyRing;
+  /** Absent if release 0.8.0 has made the last backup. */
+  readonly inventory?: unknown;
 }
 
 /** The site that a folder was written for. A folder of `flotilla serve --backup` has only the keys. */
@@ -59,6 +65,9 @@ export async function verifyStore(store: Blob, group: GroupId, hosts: readonly H
   if (hosts.length > 0 && !hosts.includes(hostOf(record.member))) throw new Error('it belongs to another site');
   return { ...(await readFile(file)), record };
 }
+
+const damaged = (path: string): Error =>
+  invalid(`${path} is damaged, or from a newer version of Flotilla: use an intact copy, or move it away`);
 
 export class SiteFolder extends BackupFolder {
   constructor(path: string) {
@@ -86,11 +95,36 @@ export class SiteFolder extends BackupFolder {
     } catch {
       // The advice is the same for any damage.
     }
-    throw invalid(`${path} is damaged, or from a newer version of Flotilla: use an intact copy, or move it away`);
+    throw damaged(path);
   }
 
-  /** Creates the folder, readable by this user only, and stores the keys of a site. */
-  async writeSite(origin: string, { keys, maxGroupBytes }: Site): Promise<void> {
+  /**
+   * Returns the later copy of the inventory, or null if the folder has none.
+   * @throws RaftError INVALID_ARGUMENT if it has only damaged ones
+   */
+  async readInventory(): Promise<Inventory | null> {
+    const site = await this.#readSiteFile();
+    const first = site?.inventory;
+    const file = await this.files.open(this.pathOf(inventoryFile));
+    const second: unknown = file && (await new Response(file).json().catch(() => null));
+    const [latest] = [first, second].filter(isInventory).sort((one, other) => other.sequence - one.sequence);
+    if (latest === undefined) {
+      if (first === undefined && file === null) return null;
+      throw damaged(this.pathOf(file === null ? siteFile : inventoryFile));
+    }
+    // Release 0.8.0 drops the first copy, and saves stores without updating the second.
+    return site !== null && first === undefined ? { ...latest, isFinal: false } : latest;
+  }
+
+  /** Returns the topics of each deleted group. The inventory stands in for a tombstone that a copy has left out. */
+  async tombstones(inventory: Inventory | null): Promise<ReadonlyMap<GroupId, readonly string[]>> {
+    const tombstones = new Map(inventory?.tombstones);
+    for (const id of await this.deletedGroups()) if (!tombstones.has(id)) tombstones.set(id, await this.tombstone(id));
+    return tombstones;
+  }
+
+  /** Creates the folder, readable by this user only, and stores the keys and the inventory of a site. */
+  async writeSite(origin: string, { keys, maxGroupBytes }: Site, inventory: Inventory): Promise<void> {
     const write = (name: string, text: string): Promise<void> =>
       writeDurably(this.files, this.pathOf(name), [new TextEncoder().encode(`${text}\n`)]);
     await this.files.makeFolder(this.path);
@@ -98,10 +132,11 @@ export class SiteFolder extends BackupFolder {
     const [serverKey, ...server] = keys.server;
     const [hostKey, ...host] = keys.host;
     // A key that is about to be replaced is a former one by now, so this order never loses it.
-    const site: SiteFile = { format: siteFormat, origin, maxGroupBytes, formerKeys: { server, host } };
+    const site: SiteFile = { format: siteFormat, origin, maxGroupBytes, formerKeys: { server, host }, inventory };
     await write(siteFile, JSON.stringify(site));
     await write('server-key.json', JSON.stringify(serverKey));
     await write('host-key.json', JSON.stringify(hostKey));
+    await write(inventoryFile, JSON.stringify(inventory));
   }
 
   /**
