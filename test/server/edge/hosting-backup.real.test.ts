@@ -243,3 +243,17 @@ test('a restore does not use up the daily share of a page that is open', async (
   await restoreSite(client, site.folder, {}, () => void statuses.push(visit()));
   expect(new Set([...(await Promise.all(statuses)), await visit()])).toEqual(new Set([200]));
 });
+
+test('keeps private generations, and names a group that has removed the Worker', async () => {
+  const site = await HostedSite.start();
+  const { group } = await board(site);
+  const backUp = (days: string): Promise<object> =>
+    flotilla(['backup', site.worker.at('/'), site.folder, '--keep-days', days]);
+  expect(await backUp('0')).toEqual(refused('at least 1'));
+  expect(await backUp('30')).toMatchObject({ status: 0 });
+  await group.members.remove(group.status().member.leader ?? expect.unreachable(), { ban: true });
+  expect(await backUp('30')).toEqual(ended(1, `${group.id}: outdated`));
+  const generations = join(site.folder, 'generations', group.id);
+  expect(readdirSync(generations)).toHaveLength(2);
+  for (const name of ['', ...readdirSync(generations)]) expect(statSync(join(generations, name)).mode & 0o077).toBe(0);
+});
