@@ -13,6 +13,7 @@ import type { GroupRoom } from '../identity/group-room.ts';
 import type { SignOutNotice } from '../identity/sign-out-notice.ts';
 import { type GroupId, type PersonId, isGroupId, isMemberId } from '../ids.ts';
 import type { GroupTimes } from './group-times.ts';
+import type { HistoryStore } from './history-store.ts';
 import type { DatabaseUser } from './indexeddb/indexeddb-connection.ts';
 import type { KeptTable } from './kept-table.ts';
 import type { LostEntries, RetainedLog } from './retained-log.ts';
@@ -176,6 +177,13 @@ export interface Database extends HostIdentity {
   readonly kept?: KeptTable | DatabaseUser;
   /** Deletes a group's kept rows. Their tombstones stay. @internal */
   removeKept?(group: GroupId): Promise<unknown>;
+  /** Opens a group's version history, or is the connection on which the optional code builds it. @internal */
+  readonly history?: ((group: GroupId) => HistoryStore) | DatabaseUser;
+  /**
+   * Deletes the states of a group's history that have a lower `erasedAt`, or a higher one unless `keepsHigher`.
+   * @internal
+   */
+  eraseHistory?(group: GroupId, erasedAt: Index, keepsHigher: boolean): Promise<unknown>;
   /** Returns the records of all groups, skipping corrupt ones. */
   groups(): Promise<readonly GroupRecord[]>;
   /**

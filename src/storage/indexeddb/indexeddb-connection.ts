@@ -23,6 +23,7 @@ import { retry } from '../../retry.ts';
 import { systemClock } from '../../system-clock.ts';
 import { orderedTables, singleTables } from '../record-tables.ts';
 import { formatVersion } from '../record-format.ts';
+import { dataKind, recordKind } from './history-keys.ts';
 
 const objectStores = ['host', 'groups', ...singleTables, ...orderedTables] as const;
 
@@ -196,6 +197,51 @@ export function isDuplicateKey(error: unknown): boolean {
   return error instanceof DOMException && error.name === 'ConstraintError';
 }
 
+/** The delays before a write is repeated, in milliseconds. Browsers delete a `Blob` some time after the commit. */
+const quotaDelaysMs = [0, 50, 250, 700];
+
+/** Runs `write`. If it exceeds the quota, deletes the version history of all groups, and repeats it (K20). */
+async function withRoom<Result>(write: () => Promise<Result>): Promise<Result> {
+  for (const delayMs of quotaDelaysMs) {
+    try {
+      return await write();
+    } catch (error) {
+      const isFull = nameOf(error instanceof RaftError ? error.cause : error) === 'QuotaExceededError';
+      if (!isFull || !(await dropHistories().catch(() => false))) throw error;
+    }
+    if (delayMs > 0) await pause(systemClock, delayMs);
+  }
+  return write();
+}
+
+/** Runs `dropHistory` on each of Flotilla's databases, because they share the quota of their origin. */
+async function dropHistories(): Promise<boolean> {
+  const drops = (await indexedDB.databases()).map(
+    async ({ name = '' }) => /^flotilla-(stores|\d+)$/.test(name) && dropHistory(name).catch(() => false),
+  );
+  return (await Promise.all(drops)).includes(true);
+}
+
+/**
+ * Deletes the data of all earlier states, and returns whether the database has had any. Their small records stay, so
+ * that a write which has failed at the same time, in any tab, is repeated too.
+ */
+async function dropHistory(name: string): Promise<boolean> {
+  const options = { blockedGraceMs: defaultBlockedGraceMs, mayCreate: false, version: formatVersion };
+  const database = await openDatabase(name, options);
+  try {
+    const keys: IDBValidKey[][] = await readAtOnce(database, 'chunks', (store) => store.getAllKeys());
+    const data = keys.filter((key) => key[1] === dataKind);
+    if (data.length === 0) return keys.some((key) => key[1] === recordKind);
+    await writeAtOnce(database, ['chunks'], (transaction) => {
+      for (const key of data) transaction.objectStore('chunks').delete(key);
+    });
+    return true;
+  } finally {
+    database.close();
+  }
+}
+
 export interface ConnectionOptions {
   /** How long to wait for tabs with older code to close the database, in milliseconds. */
   readonly blockedGraceMs?: number;
@@ -241,7 +287,8 @@ export class IndexedDbConnection {
   ): Promise<IndexedDbConnection> {
     const options = { blockedGraceMs, retryPausesMs, mayCreate, version };
     try {
-      return new IndexedDbConnection(name, { ...options, mayCreate: false }, await connect(name, options, isLost));
+      const database = await withRoom(() => connect(name, options, isLost));
+      return new IndexedDbConnection(name, { ...options, mayCreate: false }, database);
     } catch (cause) {
       throw indexedDbError(`opening the database ${name}`, cause);
     }
@@ -266,7 +313,9 @@ export class IndexedDbConnection {
       await pause(systemClock, pauseMs);
     };
     try {
-      return await retry({ delaysMs: this.#options.retryPausesMs, wait, isTransient }, () => this.#use(action));
+      return await retry({ delaysMs: this.#options.retryPausesMs, wait, isTransient }, () =>
+        withRoom(() => this.#use(action)),
+      );
     } catch (cause) {
       throw indexedDbError(what, cause);
     } finally {

@@ -7,13 +7,14 @@
  * record is stored under its own key.
  */
 import { unwrap } from 'idb';
-import type { PersistentState } from '../../core/types.ts';
+import type { Index, PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { type HostIdentity, type HostKeys } from '../../identity/host-keys.ts';
 import { type GroupId, type HostId, isGroupId, isMemberId } from '../../ids.ts';
 import type { GroupChange, GroupRecord } from '../database.ts';
 import { mergeBatches } from '../merged-batches.ts';
 import { orderedTables, singleTables } from '../record-tables.ts';
+import { deleteHistory } from './history-keys.ts';
 import {
   IndexedDbConnection,
   isDuplicateKey,
@@ -58,6 +59,8 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
   readonly durability: Durability;
   /** @internal */
   readonly kept: IndexedDbConnection;
+  /** @internal */
+  readonly history: IndexedDbConnection;
   readonly #name: string;
   readonly #connection: IndexedDbConnection;
   readonly #requestedDurability: 'strict' | 'relaxed';
@@ -73,6 +76,7 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
     this.#name = name;
     this.#connection = connection;
     this.kept = connection;
+    this.history = connection;
     this.host = host;
     this.keys = keys;
     this.#requestedDurability = requested;
@@ -203,6 +207,16 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
       writeAtOnce(database, ['chunks'], (transaction) =>
         transaction.objectStore('chunks').delete(keptRange(group, 'kept')),
       ),
+    );
+  }
+
+  /** @internal */
+  eraseHistory(group: GroupId, erasedAt: Index, keepsHigher: boolean): Promise<unknown> {
+    return this.#connection.use('writing to the storage', (database) =>
+      writeAtOnce(database, ['chunks'], (transaction) => {
+        deleteHistory(transaction, group, 0, erasedAt);
+        if (!keepsHigher) deleteHistory(transaction, group, erasedAt + 1);
+      }),
     );
   }
 
