@@ -5,6 +5,7 @@
 import type { RaftError } from '../errors.ts';
 import type { OwnerStatus } from '../group/group-init.ts';
 import type { Group } from '../group/group.ts';
+import type { Replica } from '../group/replica.ts';
 import type { Credentials } from '../identity/derived-keys.ts';
 import type { Recovery } from '../identity/group-generation.ts';
 import type { DecodedInvite } from '../identity/invite.ts';
@@ -22,6 +23,7 @@ import type { HostId } from '../ids.ts';
 /** The host treats states, commands and results as opaque. `OpenGroups` restores their types for the application. */
 export type AnyMachine = MachineDefinition<unknown, never, unknown>;
 export type AnyGroup = Group<unknown, never, unknown>;
+export type AnyReplica = Replica<unknown, never, unknown>;
 
 /** What is known about a group before its first replica exists. */
 export interface OpeningGroup {
@@ -47,6 +49,8 @@ export type SwitchStep = 'store-abandoned' | 'links-transferred' | 'visible';
 
 /** An optional capability of one open group. Hooks run in the order of the list. */
 export interface GroupFeature {
+  /** Called for each replica before it applies its first entry. For the first one, `replicas` is not set yet. */
+  onReplicaCreated?(replica: AnyReplica): void;
   /** Runs when the first replica has started, before the group attaches to the links. */
   start?(): Promise<void> | void;
   /** Runs after the group has attached. The application receives the group when this has resolved. */

@@ -238,6 +238,8 @@ export interface MachineInstance<State, Result> {
   readonly schedule?: DueSource;
   /** In development mode, the instance of the application's code to which this one delegates. @internal */
   readonly inner?: MachineInstance<State, Result>;
+  /** The approximate encoded size of a reducer's state, in constant time. @internal */
+  readonly stateBytes?: number | undefined;
   /** Upgrades the instance to `version`, which this code must know. If it throws, nothing changes. */
   upgrade(version: number): void;
   /** Like `upgrade`, to the release that the log names. Defined only with a `fingerprint`. @internal */

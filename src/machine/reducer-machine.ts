@@ -45,6 +45,7 @@ import {
   decodeBounded,
   decodePlain,
   encodeBounded,
+  sizeOf,
 } from './plain-data.ts';
 import { isEmptyTag, isFingerprint, type ReleaseClaim, taggedRelease } from './releases/fingerprint.ts';
 import { encodeDue } from './schedule.ts';
@@ -326,6 +327,10 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
     if (this.#running.version === this.#newest.version) return this.#state as State;
     this.#updateView();
     return this.#view.state;
+  }
+
+  get stateBytes(): number {
+    return sizeOf(this.#state);
   }
 
   get stateError(): RaftError | null {

@@ -82,6 +82,10 @@ export class ReleaseInstance implements AnyInstance {
     return release === line.head ? inner.state : this.#updateView().state;
   }
 
+  get stateBytes(): number | undefined {
+    return this.#running.inner.stateBytes;
+  }
+
   get stateError(): RaftError | null {
     const { line, release, inner } = this.#running;
     return inner.stateError ?? (release === line.head ? null : this.#updateView().error);
