@@ -72,6 +72,7 @@ export type { CallOptions } from './group/calls.ts';
 export type { CommandsOptions } from './group/committed-commands.ts';
 export type { GroupEvents } from './group/group-events.ts';
 export type { Group, RecoverOptions, SelectOptions } from './group/group.ts';
+export type { GroupHistory, HistoryEntry } from './group/history.ts';
 export type { GroupCopy, Split } from './group/split.ts';
 export type { AwaitedOwner, AwaitedVoter, PendingUpgrade, Versions } from './group/versions.ts';
 export type { GroupSize, RoomNameOptions } from './group/group-init.ts';

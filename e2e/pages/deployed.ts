@@ -25,7 +25,7 @@ const counter = {
 const machine =
   location.search === '?access-control' ? defineMachine({ ...counter, may: 'editor' }) : defineMachine(counter);
 // Without the autopilot, the creator remains the only voter and therefore the leader.
-const options = { machine, iceServers: [], autopilot: false, snapshots: { retain: 3 } } as const;
+const options = { machine, iceServers: [], autopilot: false, history: true, snapshots: { retain: 3 } } as const;
 
 /** Returns another reference to the open group, which can be closed without stopping the group. */
 const share = (): Promise<Counter> => openGroup(options);
@@ -74,6 +74,7 @@ const uses: Record<Exclude<keyof Counter, InternalMember>, (group: Counter) => u
   dismissSplit: (group) => group.dismissSplit(),
   size: (group) => group.size(),
   listCopies: (group) => group.listCopies(),
+  history: async ({ history }) => Promise.all((await history.list()).map((entry) => history.read(entry))),
   presence: (group) => group.presence.set({ name: group.memberId }),
   users: (group) => group.users.linkDevice(),
   people: (group) => group.users.linkDevice(),

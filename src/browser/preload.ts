@@ -7,7 +7,9 @@ import { serverKeyOf } from '../identity/invite.ts';
 import type { BrowserHostOptions } from './browser-host.ts';
 
 export interface PreloadOptions
-  extends Pick<OpeningOptions<unknown>, 'compression' | 'logger'>, Partial<Pick<BrowserHostOptions, 'webrtc'>> {
+  extends
+    Pick<OpeningOptions<unknown>, 'compression' | 'history' | 'logger'>,
+    Partial<Pick<BrowserHostOptions, 'webrtc'>> {
   readonly server?: string;
   readonly machine: Pick<AnyMachine, 'name' | 'hasPeople'>;
 }
@@ -17,7 +19,7 @@ export interface PreloadOptions
  * @param signaling the address in the call's options or invite; null if there is none
  */
 export function preload(
-  { machine, compression, logger, webrtc, server }: PreloadOptions,
+  { machine, compression, history, logger, webrtc, server }: PreloadOptions,
   signaling: string | null,
 ): void {
   const usesSimplePeer = signaling !== null && webrtc !== 'bare' && typeof RTCPeerConnection !== 'undefined';
@@ -25,6 +27,7 @@ export function preload(
   if (needsAccessControl(machine)) downloads.push(pageCode.accessControl());
   if (server !== undefined || serverKeyOf(signaling) !== null) downloads.push(pageCode.server());
   if (compression === true) downloads.push(pageCode.compression());
+  if (history === true) downloads.push(pageCode.history());
   if (logger) downloads.push(pageCode.logging());
   if (usesSimplePeer) downloads.push(import('../transport/webrtc/simple-peer-connection.ts'));
   void Promise.allSettled(downloads);

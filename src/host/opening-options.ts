@@ -80,6 +80,11 @@ export interface OpeningOptions<Value> {
    * peers that also set it, and with servers. Default: false.
    */
   readonly compression?: boolean | undefined;
+  /**
+   * Whether this browser keeps earlier states for `group.history`: up to 50 states and 8 MiB, each for 30 days after it
+   * was replaced. It needs IndexedDB and `defineMachine`. Default: false.
+   */
+  readonly history?: boolean | undefined;
 }
 
 /** Authenticates this host to its server. */
@@ -228,6 +233,7 @@ export const openOptionValidators: Validators<OpeningOptions<unknown>> = {
   timing: validateTiming,
   snapshots: validateSnapshotPolicy,
   compression: flag,
+  history: flag,
 };
 export const connectingValidators: Validators<OpeningOptions<unknown> & TokenOptions> = {
   ...openOptionValidators,

@@ -28,6 +28,7 @@ const opening = {
   timing: { heartbeatIntervalMs: 100, electionTimeoutMs: 500 },
   snapshots: { threshold: 100, intervalMs: 1000, trailingEntries: 10, retain: 3 },
   compression: true,
+  history: true,
   guest: false,
 };
 const id = 'G'.repeat(22);

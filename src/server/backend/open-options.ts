@@ -18,6 +18,7 @@ const notForBackends = [
   'timing',
   'snapshots',
   'compression',
+  'history',
 ] as const;
 type NotForBackends = (typeof notForBackends)[number];
 

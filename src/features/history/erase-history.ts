@@ -1,0 +1,21 @@
+/** Deletes the version history at an erasure (K21). Every page has this, also without the `history` option. */
+import type { FeatureContext } from '../../host/feature-context.ts';
+import type { GroupFeature } from '../../host/feature.ts';
+
+export function eraseHistory(context: FeatureContext): GroupFeature {
+  let handled = 0;
+  return {
+    onGroupChanged() {
+      const { member, isCopy } = context.replicas.visible;
+      const { machine, applier } = member.components;
+      const { erasedAt } = machine;
+      if (erasedAt === 0 || erasedAt === handled) return;
+      // A recovery can lower the index, so a higher one may be an earlier erasure. A frozen state cannot tell.
+      const isFrozen = isCopy || applier.refusal !== null;
+      if (!isFrozen && member.appliedIndex < member.savedCommit) return;
+      handled = erasedAt;
+      // After a failure, the next change tries again.
+      context.platform.database.eraseHistory?.(context.record.group, erasedAt, isFrozen).catch(() => (handled = 0));
+    },
+  };
+}

@@ -1,0 +1,160 @@
+/** Implements the `history` option: decides when the states of a group are stored, and provides `group.history`. */
+import { integerInRange, object } from '../../arguments.ts';
+import { supportsGzip } from '../../encoding/gzip.ts';
+import { RaftError } from '../../errors.ts';
+import { type GroupHistory, type HistoryEntry, unsupportedHistory } from '../../group/history.ts';
+import type { FeatureContext } from '../../host/feature-context.ts';
+import type { AnyReplica, GroupFeature } from '../../host/feature.ts';
+import type { HistoryStore } from '../../storage/history-store.ts';
+import { IndexedDbHistory } from '../../storage/indexeddb/indexeddb-history.ts';
+import { readMigrated, readRaw } from './history-reader.ts';
+import { HistoryWriter } from './history-writer.ts';
+import { decodeState } from './state-codec.ts';
+import { type SeenState, StateWatch } from './state-watch.ts';
+
+const minPauseMs = 2000;
+/** A large state waits for a longer pause: 20 s for 1 MB. */
+const bytesPerPauseMs = 50;
+/** The longest time without a stored state in a group that never pauses. */
+const maxWaitMs = 60_000;
+const expiryIntervalMs = 60 * 60 * 1000;
+
+type EntryId = Pick<HistoryEntry, 'at'>;
+
+const validateEntry = object<EntryId>({ at: integerInRange(0) }, 'at');
+
+export function createHistory(context: FeatureContext): GroupFeature & { readonly history: GroupHistory<unknown> } {
+  const { group } = context.record;
+  const { history: source } = context.platform.database;
+  // An application may have chosen other storage to keep clear text off the disk.
+  if (source === undefined) return { history: unsupportedHistory('IndexedDB, and not memory or custom storage') };
+  if (!('apply' in context.machine)) return { history: unsupportedHistory('a machine from `defineMachine`') };
+  if (!supportsGzip()) return { history: unsupportedHistory('a browser with `CompressionStream`') };
+  return new HistoryFeature(context, 'use' in source ? new IndexedDbHistory(source, group) : source(group));
+}
+
+class HistoryFeature implements GroupFeature {
+  readonly #context: FeatureContext;
+  readonly #store: HistoryStore;
+  readonly #writer: HistoryWriter;
+  readonly #watches = new WeakMap<AnyReplica, StateWatch>();
+  /** The watch of the visible replica; undefined before the start and after the close. */
+  #watch: StateWatch | undefined;
+  /** The current state as of the last change, and the monotonic time of that change. */
+  #latest: SeenState | null = null;
+  #changedAt = 0;
+  #hasMarkedReplay = false;
+  /** Set while a change waits for a pause. */
+  #cancelPause: (() => void) | undefined;
+  #cancelExpiry: (() => void) | undefined;
+
+  readonly history: GroupHistory<unknown> = {
+    list: () =>
+      this.#whileOpen(async () => {
+        // The user may be about to restore, and must be able to come back.
+        this.#flush();
+        const records = await this.#writer.list();
+        return records.map(({ at, form, bytes }) => ({ at, version: form, bytes })).reverse();
+      }),
+    read: (entry) => this.#whileOpen(() => this.#read(entry, readMigrated)),
+    readRaw: (entry) => this.#whileOpen(() => this.#read(entry, readRaw)),
+    clear: async () => {
+      this.#context.replicas.checkOpen();
+      await this.#writer.clear();
+    },
+  };
+
+  constructor(context: FeatureContext, store: HistoryStore) {
+    this.#context = context;
+    this.#store = store;
+    this.#writer = new HistoryWriter(context, store);
+  }
+
+  onReplicaCreated(replica: AnyReplica): void {
+    this.#watches.set(replica, new StateWatch(replica, this.#context.platform.clock));
+  }
+
+  /** Runs before the group has any link, so the first state is the one that this browser has stored. */
+  start(): void {
+    const { replicas, platform } = this.#context;
+    if (replicas.isStopped()) return;
+    this.#watch = this.#watches.get(replicas.visible);
+    this.#cancelExpiry = platform.clock.every(expiryIntervalMs, () => this.#writer.expire());
+    this.#writer.expire();
+    this.onGroupChanged();
+  }
+
+  onGroupChanged(): void {
+    if (this.#watch === undefined) return;
+    const { replicas, platform } = this.#context;
+    const { applier, replayCheck } = replicas.visible.member.components;
+    if (replayCheck?.difference !== undefined && !this.#hasMarkedReplay) {
+      this.#hasMarkedReplay = true;
+      this.#writer.markReplay();
+    }
+    const watch = this.#watches.get(replicas.visible) ?? this.#watch;
+    // The next replica may lack the last state of this one, as after a recovery.
+    if (watch !== this.#watch) this.#flush();
+    this.#watch = watch;
+    watch.begin();
+    const { latest } = watch;
+    if (latest === null) return;
+    if (latest !== this.#latest) {
+      this.#latest = latest;
+      this.#changedAt = platform.clock.now();
+      if (this.#cancelPause === undefined) this.#flushAfterPause(this.#changedAt + maxWaitMs);
+    }
+    // A halted page is about to be reloaded with other code.
+    const isLastChance = applier.refusal !== null && this.#cancelPause !== undefined;
+    if (watch.isUrgent || isLastChance) this.#flush();
+  }
+
+  close(): void {
+    this.#watch = undefined;
+    this.#cancelPause?.();
+    this.#cancelExpiry?.();
+  }
+
+  /** A command does not restart the timer, which would cost more than the rest of its work here. */
+  #flushAfterPause(deadline: number): void {
+    const { clock } = this.#context.platform;
+    const pauseMs = Math.max(minPauseMs, (this.#latest?.bytes ?? 0) / bytesPerPauseMs);
+    const waitMs = Math.min(deadline, this.#changedAt + pauseMs) - clock.now();
+    // The state may shrink meanwhile, and then needs a shorter pause.
+    if (waitMs >= 1)
+      this.#cancelPause = clock.after(Math.min(waitMs, minPauseMs), () => this.#flushAfterPause(deadline));
+    else this.#flush();
+  }
+
+  #flush(): void {
+    this.#cancelPause?.();
+    this.#cancelPause = undefined;
+    for (const state of this.#watch?.take() ?? []) this.#writer.add(state);
+  }
+
+  /** Rejects with the reason why the group has stopped, also if that happens during the call. */
+  async #whileOpen<Result>(call: () => Promise<Result>): Promise<Result> {
+    const { replicas } = this.#context;
+    replicas.checkOpen();
+    return call().finally(() => replicas.checkOpen());
+  }
+
+  async #read(entry: EntryId, read: typeof readRaw): Promise<unknown> {
+    const { at } = validateEntry(entry, 'entry');
+    const record = (await this.#writer.list()).find((each) => each.at === at);
+    try {
+      const data = record && (await this.#store.read(record));
+      if (record && data)
+        return await read(this.#context.machine, { ...record, sections: decodeState(data, this.#store) });
+    } catch (cause) {
+      if (cause instanceof RaftError) throw cause;
+      throw new RaftError('STORAGE_CORRUPT', 'this state of the history is damaged: read another one', {
+        userMessage: 'This version is damaged. Choose another one.',
+        cause,
+      });
+    }
+    throw new RaftError('COMPACTED', 'this state is no longer kept: list the history again', {
+      userMessage: 'This version is no longer kept. Choose another one.',
+    });
+  }
+}
