@@ -36,6 +36,8 @@ export interface DiskFaults {
   quota: number;
   /** The number of upcoming batches with entries that fail with `QUOTA_EXCEEDED`, regardless of `quota`. */
   refusals: number;
+  /** Called at each of those failures. */
+  onRefusal?: () => void;
   /** Whether a record fails its checksum. */
   readonly isDamaged: boolean;
 }
@@ -284,6 +286,7 @@ export class SimStorage implements Storage {
     const { faults, disk } = this.#init;
     if (faults.refusals > 0 && (batch?.entries.length ?? 0) > 0) {
       faults.refusals--;
+      faults.onRefusal?.();
       return false;
     }
     // Summing the disk's contents is slow, so skip it when there is no quota.

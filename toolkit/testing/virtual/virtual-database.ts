@@ -2,15 +2,18 @@
 import type { HostIdentity } from '../../../src/identity/host-keys.ts';
 import type { GroupId } from '../../../src/ids.ts';
 import { type CommittedState, committedPart, outboxNumbers } from '../../../src/storage/cross-tab-database.ts';
+import type { HistoryStore } from '../../../src/storage/history-store.ts';
 import { MemoryDatabase, MemoryStores } from '../../../src/storage/memory.ts';
 import type { Storage } from '../../../src/storage/storage.ts';
 import { MemoryDisk } from '../../world/memory-disk.ts';
 import type { ProcessClock } from '../../world/process-clock.ts';
 import { type DiskFaults, healthyDisk, SimStorage } from '../../world/sim-storage.ts';
+import { StoredHistory, virtualHistory } from './virtual-history.ts';
 
 /** The stores that the tabs of one browser share, with one simulated disk per store. */
 export class VirtualStores extends MemoryStores {
   readonly simulated: Map<GroupId, MemoryDisk> = new Map();
+  readonly histories: Map<GroupId, StoredHistory> = new Map();
 }
 
 export class VirtualDatabase extends MemoryDatabase {
@@ -23,10 +26,34 @@ export class VirtualDatabase extends MemoryDatabase {
    */
   readonly #faults: DiskFaults = healthyDisk(() => 0);
   readonly #open = new Set<SimStorage>();
+  readonly #histories: VirtualStores['histories'];
+  #crashes = 0;
 
   constructor(identity: HostIdentity, stores: VirtualStores = new VirtualStores()) {
     super(identity, stores);
     this.#disks = stores.simulated;
+    this.#histories = stores.histories;
+    // The history yields first (K20), although this disk stays full.
+    this.#faults.onRefusal = () => {
+      for (const { states } of this.#histories.values()) states.clear();
+    };
+  }
+
+  readonly history = (group: GroupId): HistoryStore => {
+    const stored = this.#histories.get(group) ?? new StoredHistory();
+    this.#histories.set(group, stored);
+    const crashes = this.#crashes;
+    return virtualHistory(stored, () => {
+      if (crashes !== this.#crashes) return 'crashed';
+      return this.#faults.refusals > 0 ? 'full' : 'working';
+    });
+  };
+
+  eraseHistory(group: GroupId, erasedAt: number, keepsHigher: boolean): Promise<void> {
+    this.#histories.get(group)?.states.forEach(({ record }, at, states) => {
+      if (record.erasedAt < erasedAt || (record.erasedAt > erasedAt && !keepsHigher)) states.delete(at);
+    });
+    return Promise.resolve();
   }
 
   /** Whether writes of entries fail for lack of space. */
@@ -54,6 +81,7 @@ export class VirtualDatabase extends MemoryDatabase {
     // Fence any store that is still open, so that it can no longer write.
     this.#disks.get(group)?.claim(null);
     this.#disks.delete(group);
+    this.#histories.get(group)?.states.clear();
     return super.removeGroup(group);
   }
 
@@ -84,6 +112,7 @@ export class VirtualDatabase extends MemoryDatabase {
 
   /** Simulates a process crash: closes all open stores and discards their writes in flight. */
   crash(): void {
+    this.#crashes++;
     for (const storage of this.#open) storage.crash(() => 0);
     this.#open.clear();
   }

@@ -10,7 +10,9 @@ import type { GroupStatus } from '../../../src/group/status.ts';
 import { Host } from '../../../src/host/host.ts';
 import type { HostId } from '../../../src/ids.ts';
 import { type MachineDefinition, validateMachine } from '../../../src/machine/machine.ts';
-import { features } from '../../../src/features/index.ts';
+import { featuresWith } from '../../../src/features/feature-set.ts';
+import { createHistory } from '../../../src/features/history/history-feature.ts';
+import { optionalCode } from '../../../src/features/index.ts';
 import type { Connector, ConnectorFactory } from '../../../src/transport/transport.ts';
 import type { ClusterMember, Fault, Undo } from '../cluster.ts';
 import { Interruptions } from '../interruptions.ts';
@@ -25,6 +27,8 @@ import type { HostSigner } from '../../../src/identity/host-keys.ts';
 import type { SeededIdentity } from './seeded-identities.ts';
 import type { ServerAccess } from './server/virtual-server.ts';
 import { supportedOptions } from './unsupported-options.ts';
+
+const features = featuresWith({ ...optionalCode, history: () => Promise.resolve({ createHistory }) });
 
 /** The minimum timer delay in a hidden tab, in milliseconds. It models the worker timers that Flotilla uses. */
 const hiddenPauseMs = 50;
