@@ -33,6 +33,7 @@ import { nativeCipher } from './connections/native-cipher.ts';
 import { PageConnections } from './connections/page-connections.ts';
 import { recoverGroup, recoverLostGroup } from './procedures/recovery.ts';
 import { awaitRestore, type FolderOutcome, restore, restoreFolder, type RestoreResult } from './procedures/restore.ts';
+import { SentRollbacks } from './procedures/sent-rollbacks.ts';
 import type { ServerFiles } from './catalog/server-files.ts';
 import { adoptHostKey, backedUpServerKey, storedServerKey, storeServerKey } from './catalog/server-keys.ts';
 import type { ServerDeps } from './groups/server-deps.ts';
@@ -89,6 +90,7 @@ export class ServerCore {
   /** The server's components, for the calls of a backend and of an operator. */
   readonly deps: ServerDeps;
   readonly feeds: FeedReads;
+  readonly rollbacks: SentRollbacks;
   readonly #registration: GroupRegistration;
   readonly #expiry: GroupExpiry | null;
   readonly #emptyExpiry: EmptyGroupExpiry | null;
@@ -100,6 +102,7 @@ export class ServerCore {
     this.acceptor = acceptor;
     this.deps = deps;
     this.feeds = new FeedReads(deps);
+    this.rollbacks = new SentRollbacks(deps);
     this.#registration = new GroupRegistration(deps, quota);
     this.#expiry = forgetAfterMs === null ? null : new GroupExpiry(deps, forgetAfterMs);
     this.#emptyExpiry = forgetEmptyAfterMs === undefined ? null : new EmptyGroupExpiry(deps, forgetEmptyAfterMs);
@@ -267,6 +270,7 @@ export class ServerCore {
     this.#expiry?.stop();
     this.#emptyExpiry?.stop();
     this.feeds.close();
+    this.rollbacks.close();
     // Close the groups first, so that leadership transfers do not wait for a backup that is being written.
     await this.deps.groups.close();
     await this.deps.backups?.close();

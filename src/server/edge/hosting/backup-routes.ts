@@ -1,4 +1,4 @@
-/** The routes behind `flotilla backup` and `flotilla restore`, which `site-transfer.ts` lists. */
+/** The routes behind `flotilla backup`, `restore` and `rollback`, which `site-transfer.ts` lists. */
 import { RaftError } from '../../../errors.ts';
 import { bufferSource } from '../../../identity/crypto.ts';
 import { type GroupId, isGroupId } from '../../../ids.ts';
@@ -30,6 +30,8 @@ export interface BackupTarget {
 }
 
 const uncached = { headers: { 'cache-control': 'no-store' } };
+/** The errors that a repetition of the request would meet again. */
+const refusalCodes = new Set(['INVALID_ARGUMENT', 'STORAGE_CORRUPT', 'NOT_ALLOWED', 'NOT_RECOVERABLE', 'TOO_LARGE']);
 
 /**
  * Whatever the Worker exports must fit. A store has up to two snapshots, each with sessions of five times the limit,
@@ -43,14 +45,16 @@ export async function answerBackup(target: BackupTarget, request: Request): Prom
   try {
     return await target.server.use((opened) => route(target, opened, request));
   } catch (error) {
-    const isRefused = error instanceof RaftError && ['INVALID_ARGUMENT', 'STORAGE_CORRUPT'].includes(error.code);
+    const isRefused = error instanceof RaftError && refusalCodes.has(error.code);
     return plain(isRefused ? 422 : 503, messageOf(error));
   }
 }
 
 async function route(target: BackupTarget, opened: NamespaceServer, request: Request): Promise<Response> {
   const { deps } = opened.core;
-  const id = new URL(request.url).pathname.slice(backupPath.length + 1);
+  const path = new URL(request.url).pathname.slice(backupPath.length + 1);
+  const rollback = request.method === 'PUT' ? /^(.+)\/rollback$/.exec(path) : null;
+  const id = rollback?.[1] ?? path;
   if (id !== '' && !isGroupId(id)) return plain(400, 'expected a group id');
   if (request.method === 'GET') {
     return id === '' ? Response.json(await describeSite(deps, target.key), uncached) : sendGroup(deps, id);
@@ -61,12 +65,20 @@ async function route(target: BackupTarget, opened: NamespaceServer, request: Req
     await request.body?.pipeTo(new WritableStream());
     return plain(413, `the request has more than ${limit} bytes, or no Content-Length`);
   }
+  if (id !== '' && rollback !== null) return rollBack(opened, id, request);
   if (id !== '') return Response.json(await restoreSentGroup(deps, id, await unpackGroup(await request.blob())));
   const plan = decodePlan(new Uint8Array(await request.arrayBuffer()));
   const { needsReopening, ...outcome } = await applyPlan(deps, plan);
   target.key.adopt(plan.keys.server);
   if (needsReopening) await reopen(target, opened);
   return Response.json(outcome satisfies PlanOutcome);
+}
+
+async function rollBack({ core }: NamespaceServer, group: GroupId, request: Request): Promise<Response> {
+  const store = await request.blob();
+  const { id, saved } = Object.fromEntries(new URL(request.url).searchParams);
+  if (!isGroupId(id) || saved === undefined) return plain(400, 'send this request with `flotilla rollback`');
+  return Response.json(await core.rollbacks.rollBack(group, { id, saved, store }));
 }
 
 /** Closes and opens the namespace. The pages go first, or one of them might become a leader. */
@@ -83,6 +95,7 @@ async function describeSite({ database, index, settings }: ServerDeps, key: Stor
     keys: { server: key.all(), host: await hostKeysOf(database, index) },
     maxGroupBytes: Math.min(Number.MAX_SAFE_INTEGER, settings.maxGroupBytes),
     maxUploadBytes: maxUploadBytes(settings),
+    canRollBack: true,
     groups: (await index.all()).map(([id, { usedAt, restore, handedOverBytes }]) => ({
       id,
       usedAt,

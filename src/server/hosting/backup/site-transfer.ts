@@ -6,10 +6,16 @@
  *     GET  /signaling/backup/ID   answers with a group: a manifest's length (4 bytes), the manifest, an exported store
  *     PUT  /signaling/backup      takes a `RestorePlan`, as one record, and answers with a `PlanOutcome`
  *     PUT  /signaling/backup/ID   takes a group, and answers with a `GroupOutcome`
+ *
+ * `flotilla rollback` also sends a `RollbackRequest`, with its store as the body, and gets a `RollbackOutcome`:
+ *
+ *     PUT  /signaling/backup/ID/rollback?id=REQUEST&saved=MARK
  */
 import type { FieldReader } from '../../../encoding/field-reader.ts';
+import type { Backup } from '../../../features/recovery/new-generation.ts';
 import { bufferSource } from '../../../identity/crypto.ts';
 import { type GroupId, isGroupId } from '../../../ids.ts';
+import type { GroupRecord } from '../../../storage/database.ts';
 import { decodeRecord, encodeRecord } from '../../../storage/record-format.ts';
 import { bytesOf, lengthBytes } from '../../../storage/write-backup.ts';
 import type { RestoreState } from '../catalog/group-index.ts';
@@ -38,6 +44,8 @@ export interface Site {
   readonly maxGroupBytes: number;
   /** The largest request that a restore may send. */
   readonly maxUploadBytes: number;
+  /** Release 0.8.0 omits it. */
+  readonly canRollBack?: true;
   readonly groups: readonly SiteGroup[];
   readonly tombstones: readonly Tombstone[];
 }
@@ -63,6 +71,30 @@ export interface GroupOutcome {
   readonly outcome: 'restored' | 'present' | 'deleted';
   /** The ids of the commands that the backup has, and that a recovery has left out of the Worker's copy. */
   readonly missing: readonly string[];
+}
+
+export interface RollbackRequest {
+  /** Random, and the same in each repetition. */
+  readonly id: GroupId;
+  /** The `markOfLog` of the store that the operator has saved. */
+  readonly saved: string;
+  /** The exported store to roll back to. */
+  readonly store: Blob;
+}
+
+export type RollbackOutcome =
+  | { readonly outcome: 'rolled-back'; readonly notes: readonly string[] }
+  /** The group's log is not the saved one, and stays. The group is paused, so that it can be saved again. */
+  | { readonly outcome: 'changed' };
+
+/** Returns the part of a rollback's address that follows `backupPath`. */
+export const rollbackPath = (group: GroupId, { id, saved }: RollbackRequest): string =>
+  `/${group}/rollback?id=${id}&saved=${encodeURIComponent(saved)}`;
+
+/** Identifies a member's whole log: by Log Matching, its last entry does so within a generation. */
+export function markOfLog({ member }: GroupRecord, { state, generation }: Backup): string {
+  const { index, term } = state.entries.at(-1) ?? state.start;
+  return [member, generation.length, index, term].join(' ');
 }
 
 export function encodePlan({ keys, tombstones, groups, absent }: RestorePlan): Uint8Array {

@@ -135,8 +135,10 @@ const noData = (id: GroupId): RaftError =>
 interface GenerationOptions {
   /** The logs of the browsers, which are merged with the server's. */
   readonly logs?: readonly CollectedLog[];
-  /** The file to roll back to. */
-  readonly backup?: Backup & { readonly path: string };
+  /** The file to roll back to. If it has no path, the caller must have saved the previous state. */
+  readonly backup?: Backup & { readonly path?: string };
+  /** A random id by which the caller can recognize the recovery, also as its `rightsRecoveryId`. */
+  readonly recoveryId?: GroupId;
   /** Whether this server may replace one whose host key was lost with its disk. */
   readonly mayReplaceServer?: boolean;
   /** A generation that browsers are in, which the new one must succeed. */
@@ -250,7 +252,7 @@ async function writeGeneration(
   deps: ServerDeps,
   id: GroupId,
   chosen: ChosenLog & Pick<ChosenPermissions, 'carried' | 'signer'>,
-  { backup, announced = [] }: GenerationOptions,
+  { backup, recoveryId, announced = [] }: GenerationOptions,
 ): Promise<readonly string[]> {
   const { host, database, index, clock, backups } = deps;
   const { record, stored, isRolledBack, branches, merge, isMerged, known, rights, carried, signer } = chosen;
@@ -276,9 +278,9 @@ async function writeGeneration(
       });
     }
     const final: RecoveryStep = {
-      id: newGroupId(random),
+      id: recoveryId ?? newGroupId(random),
       ...(carried !== null && {
-        id: rightsRecoveryId(newGroupId(random)),
+        id: rightsRecoveryId(recoveryId ?? newGroupId(random)),
         commands: (member, last) => carried.toEntries({ ...start, member, last }),
       }),
     };

@@ -8,7 +8,7 @@
 import { invalid } from '../../../arguments.ts';
 import { configurationIn, membersOf } from '../../../core/configuration.ts';
 import { isGzip } from '../../../encoding/gzip.ts';
-import { deriveTopic } from '../../../identity/derived-keys.ts';
+import { type AccessSecret, deriveTopic } from '../../../identity/derived-keys.ts';
 import { relationOf } from '../../../identity/group-generation.ts';
 import { type GroupId, hostOf } from '../../../ids.ts';
 import { missingIds } from '../../../machine/command-ids.ts';
@@ -79,7 +79,7 @@ const hasSecret = async ({ topics }: IndexEntry, group: GroupId, { access }: Man
 export async function restoreSentGroup(deps: ServerDeps, id: GroupId, files: GroupFiles): Promise<GroupOutcome> {
   const { index, settings } = deps;
   const { manifest } = files;
-  const backup = await openSentStore(id, files);
+  const backup = await openSentStore(id, manifest.access, files.store);
   if (index.tombstones.has(id)) return { outcome: 'deleted', missing: [] };
   const entry = await index.entry(id);
   if (entry === null || index.formerKeys.next !== null) throw invalid('the restore has not begun: run it again');
@@ -96,12 +96,13 @@ export async function restoreSentGroup(deps: ServerDeps, id: GroupId, files: Gro
   return { outcome, missing };
 }
 
-async function openSentStore(id: GroupId, { manifest, store }: GroupFiles): Promise<OpenedBackup> {
+/** @throws RaftError INVALID_ARGUMENT or STORAGE_CORRUPT unless it is an intact store of this group */
+export async function openSentStore(id: GroupId, access: AccessSecret, store: Blob): Promise<OpenedBackup> {
   // The limit on the request must also bound the memory.
   if (isGzip(await bytesOf(store, 0, lengthBytes))) throw invalid('the file is compressed');
   const file = await BackupFile.open(store);
   const { record } = file;
-  if (record.group !== id || record.access !== manifest.access) throw invalid('the file belongs to another group');
+  if (record.group !== id || record.access !== access) throw invalid('the file belongs to another group');
   return { ...(await readFile(file)), record };
 }
 
