@@ -10,6 +10,7 @@ import { version } from '../../signaling-server/version.ts';
 import { RaftError } from '../errors.ts';
 import { parsePort, failure, finish } from './command-line.ts';
 import { addBackup } from './backup/backup-commands.ts';
+import { addRollback } from './backup/rollback-command.ts';
 import { endSignal } from './end-signal.ts';
 import { addKey } from './key-command.ts';
 import type { MemberCommandOptions } from './member-command.ts';
@@ -203,6 +204,7 @@ export async function runProgram(addTools: (program: Command) => void): Promise<
   addServe(program);
   addKey(program);
   addBackup(program);
+  addRollback(program);
   addTools(program);
   for (const command of [program, ...program.commands]) command.version(version, '--version', 'print the version');
   await program.parseAsync();

@@ -11,6 +11,9 @@ import {
   packGroup,
   type PlanOutcome,
   type RestorePlan,
+  type RollbackOutcome,
+  rollbackPath,
+  type RollbackRequest,
   type Site,
   siteFormat,
   unpackGroup,
@@ -86,6 +89,13 @@ export class WorkerClient {
   async upload(group: GroupId, files: GroupFiles): Promise<GroupOutcome> {
     const { body } = await this.#send('PUT', `/${group}`, packGroup(files));
     return JSON.parse(await body.text()) as GroupOutcome;
+  }
+
+  async rollBack(group: GroupId, request: RollbackRequest): Promise<RollbackOutcome> {
+    const { body } = await this.#send('PUT', rollbackPath(group, request), request.store);
+    const result = (await jsonIn(body)) as RollbackOutcome | null;
+    if (result?.outcome === undefined) throw new WorkerFailure(`${this.origin} has sent an unreadable response`);
+    return result;
   }
 
   get #noRoutes(): string {
