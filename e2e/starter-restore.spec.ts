@@ -1,9 +1,11 @@
-/** The owner of a hosted starter backs it up with the project's own `flotilla`, loses the storage, and restores it. */
+/** The owner of a hosted starter backs it up with the project's own `flotilla`, and restores it or rolls it back. */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Page } from 'playwright/test';
 import { test } from './deployed-fixtures.ts';
 import { operatorToken } from './deployed-project.ts';
 import { expect } from './fixtures.ts';
-import { add, button, cards, linkOf, status } from './starter.ts';
+import { add, button, cards, linkOf, status, storedCopies } from './starter.ts';
 
 test.describe.configure({ timeout: 900_000 });
 test.use({ actionTimeout: 60_000 });
@@ -56,4 +58,47 @@ test('waiting pages, new boards and old links continue after a restore @long', a
   await newcomer.goto(link);
   await expect(cards(newcomer, 'To do')).toHaveText(['Pack', 'Cook', 'Read']);
   await newcomer.close();
+});
+
+test('an emptied board is rolled back, and its open page keeps the newer changes in a copy @long', async ({
+  project,
+  site,
+  browser,
+  page,
+}) => {
+  const flotilla = (command: string, ...args: readonly string[]): Promise<string> =>
+    project.run('npx', '--no', '--', 'flotilla', command, site.address, ...args);
+  project.env.FLOTILLA_OPERATOR_TOKEN = operatorToken;
+  site.applyDiffs(site.readmeSection(/host/));
+  await site.deploy();
+  const link = await newHostedBoard(page, site.address, 'Pack');
+  await flotilla('backup', 'backup', '--keep-days', '30');
+  const generations = join(project.folder, 'backup', 'generations', page.url().replace(/.*\//, ''));
+  const [yesterday = ''] = readdirSync(generations);
+  await button(page, 'Remove Pack').click();
+  await add(page, 'Doing', 'Cook');
+  await expect(status(page)).toHaveText('All changes are saved');
+  await flotilla('backup', 'backup', '--keep-days', '30');
+
+  const report = await flotilla('rollback', join(generations, yesterday));
+  expect(report).toMatch(/^lost commands: \S+#\d/m);
+  expect(report).toContain('Dropped commands: 2 ');
+  await button(page, 'Open again').click({ timeout: 120_000 });
+  const offer = page.getByRole('form', { name: 'Lost changes' });
+  await expect(offer).toContainText('Cook');
+  await expect(cards(page, 'To do')).toHaveText(['Pack']);
+  await expect(cards(page, 'Doing')).toHaveCount(0);
+  await page.reload();
+  await expect(offer).toContainText('Cook');
+  expect(await storedCopies(page)).toBe(1);
+  for (const removal of await offer.getByRole('checkbox', { name: 'Pack' }).all()) await removal.uncheck();
+  await button(page, 'Add to the board').click();
+
+  const newcomer = await browser.newPage();
+  await newcomer.goto(link);
+  await expect(cards(newcomer, 'Doing')).toHaveText(['Cook']);
+  await expect(cards(newcomer, 'To do')).toHaveText(['Pack']);
+  await newcomer.close();
+  await flotilla('backup', 'backup', '--keep-days', '30');
+  expect(readdirSync(generations).filter((name) => name.endsWith('.replaced.flotilla'))).toHaveLength(1);
 });

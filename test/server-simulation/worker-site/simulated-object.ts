@@ -5,6 +5,7 @@
 import type { SignalingObject } from '../../../src/server/edge/signaling/index.ts';
 import { SimProcess } from '../../../toolkit/world/scheduler.ts';
 import type { ReachableServer } from '../browser.ts';
+import { InstantBlob } from '../world/instant-blob.ts';
 import type { Network } from '../world/pipes.ts';
 import { SimSocket } from '../world/web-socket.ts';
 import { simulatedStorage } from './object-storage.ts';
@@ -82,6 +83,7 @@ class ObjectResponse {
 
 function installRuntime(): void {
   const globals = {
+    Blob: InstantBlob,
     Response: ObjectResponse,
     WebSocketPair: function socketPair() {
       const socket = new ObjectSocket();
@@ -132,6 +134,7 @@ export class SimulatedObject {
   #instance: { readonly process: InstanceProcess; object?: SignalingObject } | null = null;
   #autoResponse: { readonly request: string; readonly response: string } | null = null;
   #lastEventAt = 0;
+  #beforeWrite: (() => void) | null = null;
 
   constructor(network: Network, objectClass: ObjectClass) {
     installRuntime();
@@ -160,6 +163,19 @@ export class SimulatedObject {
     this.#sockets.clear();
   }
 
+  /** Runs an action, and crashes in place of the write that follows `writes` others. Resolves to whether it did. */
+  crashDuring(action: () => Promise<unknown>, writes: number): Promise<boolean> {
+    let left = writes;
+    return new Promise<boolean>((resolve, reject) => {
+      this.#beforeWrite = () => {
+        if (left-- !== 0) return;
+        this.restart();
+        this.#runtime.later(() => resolve(true));
+      };
+      action().then(() => resolve(false), reject);
+    }).finally(() => (this.#beforeWrite = null));
+  }
+
   loseStorage(): void {
     this.restart();
     this.#storage = simulatedStorage();
@@ -169,14 +185,22 @@ export class SimulatedObject {
     const instance = (this.#instance ??= { process: new InstanceProcess(this.#network.scheduler) });
     this.#lastEventAt = this.#runtime.now();
     instance.process.later(() => {
-      instance.object ??= new this.#class(this.#context(), { FLOTILLA_OPERATOR_TOKEN: operatorToken });
+      instance.object ??= new this.#class(this.#context(instance.process), { FLOTILLA_OPERATOR_TOKEN: operatorToken });
       event(instance.object);
     });
   }
 
-  #context(): object {
+  #context(process: SimProcess): object {
     return {
-      storage: this.#storage,
+      storage: {
+        ...this.#storage,
+        // The promise callbacks of a crashed instance still run, so its writes must neither happen nor end.
+        transactionSync: (change: () => void) => {
+          this.#beforeWrite?.();
+          if (process.isAlive) change();
+        },
+        sync: () => (process.isAlive ? Promise.resolve() : new Promise(() => undefined)),
+      },
       acceptWebSocket: (socket: ObjectSocket, tags: readonly string[] = []) => {
         socket.tags = tags;
         this.#sockets.add(socket);
@@ -188,7 +212,8 @@ export class SimulatedObject {
 
   request(path: string, { method = 'GET', headers = {}, body }: ObjectRequest = {}): Promise<ObjectResponse> {
     const arrayBuffer = (): Promise<unknown> => Promise.resolve(body?.slice().buffer);
-    const request = { url: origin + path, method, headers: new Headers(headers), arrayBuffer } as Request;
+    const blob = (): Promise<unknown> => Promise.resolve(new InstantBlob(body === undefined ? [] : [body]));
+    const request = { url: origin + path, method, headers: new Headers(headers), arrayBuffer, blob } as Request;
     return new Promise((resolve, reject) => {
       this.#deliver((object) =>
         (object.fetch(request) as Promise<unknown> as Promise<ObjectResponse>).then(resolve, reject),

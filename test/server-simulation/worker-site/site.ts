@@ -43,8 +43,8 @@ export class Visitor {
   }
 
   /** Resolves to `saved`, or to the code of the error. */
-  addCard(card = 'card'): Promise<string> {
-    return this.run((board) => board.propose(card, { timeoutMs: 15_000 })).then(
+  addCard(card = 'card', timeoutMs = 15_000): Promise<string> {
+    return this.run((board) => board.propose(card, { timeoutMs })).then(
       () => 'saved',
       (error: unknown) => (error instanceof RaftError ? error.code : String(error)),
     );
