@@ -76,6 +76,10 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     about: "CPU time of the starter's page with 50 to 5,000 cards. Baseline: the smallest board",
     load: async () => (await import('./board/page.ts')).boardPage,
   },
+  'board history': {
+    about: 'CPU time of a command and long tasks with `history`, at 50 to 5,000 cards. Baseline: without it',
+    load: async () => (await import('./board/history.ts')).boardHistory,
+  },
   snapshots: {
     about: 'Longest blocking step of taking or loading a snapshot of 1 to 50 MB',
     load: async () => (await import('./snapshots.ts')).snapshots,

@@ -39,7 +39,7 @@ export type Command =
     };
 
 export type BoardGroup = Group<Board, Command, unknown>;
-type BoardMachine = MachineDefinition<Board, Command, unknown>;
+export type BoardMachine = MachineDefinition<Board, Command, unknown>;
 
 const rules = new URL('../../examples/board/src/board.ts', import.meta.url);
 const { machine } = (await import(rules.href)) as { readonly machine: BoardMachine };

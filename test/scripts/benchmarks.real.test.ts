@@ -42,6 +42,10 @@ const expected: Readonly<Record<string, readonly string[]>> = {
   optimistic: ['optimistic.{1,10,100}/floor'],
   'board library': ['board.{2,4}.{newcomer.log/floor,newcomer.snapshot/floor,optimistic-read,offline-change/floor}'],
   'board page': [`board.2.page.${boardActions}`, `board.4.page.${boardActions}/floor`],
+  'board history': [
+    'board.{2,4}.history.{command/floor,command-and-keep/floor,keep}',
+    'board.{2,4}.history.{long-tasks,long-tasks.without,keep.longest-task,read.longest-task}',
+  ],
   snapshots: ['snapshot.{taken,restored}.1'],
   throughput: ['throughput.{object,bytes}/floor'],
   digests: ['digests.1000/floor'],
