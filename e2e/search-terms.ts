@@ -96,6 +96,7 @@ export const searchTerms: Readonly<Record<string, readonly string[]>> = {
   'guides/sync-status': ['sync status', 'unsaved changes', 'drafts', 'submit a form', 'onMutationError'],
   'guides/offline': ['offline', 'reconnect', 'retry', 'optimistic updates', 'timeout', 'will my command be refused'],
   'guides/persistence': ['persistence', 'backup', 'IndexedDB', 'quota', 'data loss', 'refresh page', 'reload'],
+  'guides/history': ['version history', 'restore an earlier version', 'repair a wrong migration', 'deleted text'],
   'guides/tuning': ['one round trip'],
   'guides/multi-tab': ['multiple tabs', 'bfcache'],
   'guides/react': ['React', 'hooks', 'SSR', 'Next.js'],

@@ -49,6 +49,7 @@ const sidebar = [
       'offline',
       'connection-status',
       'persistence',
+      'history',
       'multi-tab',
       'recipes',
     ),
