@@ -80,6 +80,14 @@ test('names a group whose files a copy has left out, with either copy of the inv
   expect(await site.restore(site.copy('site.json'))).toMatchObject({ status: 2 });
 });
 
+test('recognizes a partial copy without any inventory', async () => {
+  const site = await backedUp();
+  const [id] = site.ids;
+  expect(await site.restore(site.copy('site.json', 'inventory.json', id))).toMatchObject({ status: 1 });
+  await site.backUp({ keepDays: 1 });
+  expect(await site.restore(site.copy('site.json', 'inventory.json', '.gitignore', id))).toMatchObject(lacking(id));
+});
+
 test('names the outdated group after an interrupted sync, whether or not that has reached the inventory', async () => {
   const site = await backedUp();
   const [synced, stale] = site.ids;

@@ -20,6 +20,10 @@ export function isGenerationsFolder(path: string): boolean {
   return isGroupId(basename(absolute)) && basename(dirname(absolute)) === folderName;
 }
 
+export async function groupsWithGenerations(backup: BackupFolder): Promise<readonly GroupId[]> {
+  return (await backup.files.list(backup.pathOf(folderName)))?.filter(isGroupId) ?? [];
+}
+
 export class Generations {
   readonly #backup: BackupFolder;
   readonly #folder: BackupFolder;

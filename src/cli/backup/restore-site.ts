@@ -9,7 +9,7 @@ import type { OpenedBackup } from '../../server/hosting/backup/folder-content.ts
 import type { GroupManifest, RestorePlan, Site } from '../../server/hosting/backup/site-transfer.ts';
 import { messageOf } from '../../server/hosting/catalog/server-settings.ts';
 import { isMoreUpToDate } from '../../server/hosting/recovery/uncommitted-tail.ts';
-import { isGenerationsFolder } from './generations.ts';
+import { groupsWithGenerations, isGenerationsFolder } from './generations.ts';
 import { currentEntry, gapOf, type Inventory, type InventoryEntry, newestStoreOf } from './inventory.ts';
 import { hostIdsOf, type SavedSite, shareKey, SiteFolder, verifyStore } from './site-folder.ts';
 import { type WorkerClient, WorkerFailure } from './worker-client.ts';
@@ -75,7 +75,8 @@ export async function restoreSite(
   const check = new FolderCheck(folder, await hostIdsOf(keys), maxStoreBytes(saved, site));
   const checked = await check.run(inventory, print);
   const { groups, problems, tombstones, absent } = checked;
-  const gaps = gapsIn(checked, inventory, saved, site);
+  const gaps = [...gapsIn(checked, inventory, saved, site)];
+  if (inventory === null && saved.origin === undefined) gaps.push(...(await gapsWithoutInventory(folder, checked)));
   for (const line of describeInventory(path, inventory)) print(line);
   for (const gap of gaps) print(gap);
   for (const problem of problems) print(`refused: ${problem}`);
@@ -152,6 +153,18 @@ function gapsIn(
     else if (isMixed && !isAhead(id)) lines.push(`${id}: possibly outdated: its files are from the earlier backup`);
   }
   return lines;
+}
+
+/** Tells a copy that has lost both files with the inventory from a folder that has never had one. */
+async function gapsWithoutInventory(folder: SiteFolder, { found }: CheckedFolder): Promise<readonly string[]> {
+  const known = await groupsWithGenerations(folder);
+  if (known.length === 0 && !(await folder.mentionsInventory())) return [];
+  const deleted = await folder.deletedGroups();
+  const missing = known.filter((id) => !found.has(id) && !deleted.has(id));
+  return [
+    `${folder.path} is a partial copy: it lacks site.json and inventory.json`,
+    ...missing.map((id) => `${id}: missing: the folder has only its generations`),
+  ];
 }
 
 const keylessAdvice = 'an owner must recover each group with access control, and its members must rejoin';

@@ -116,6 +116,12 @@ export class SiteFolder extends BackupFolder {
     return site !== null && first === undefined ? { ...latest, isFinal: false } : latest;
   }
 
+  /** Returns whether `.gitignore` says that the folder was written with an inventory. */
+  async mentionsInventory(): Promise<boolean> {
+    const file = await this.files.open(this.pathOf('.gitignore'));
+    return file !== null && (await file.text()).includes(inventoryFile);
+  }
+
   /** Returns the topics of each deleted group. The inventory stands in for a tombstone that a copy has left out. */
   async tombstones(inventory: Inventory | null): Promise<ReadonlyMap<GroupId, readonly string[]>> {
     const tombstones = new Map(inventory?.tombstones);
@@ -128,7 +134,10 @@ export class SiteFolder extends BackupFolder {
     const write = (name: string, text: string): Promise<void> =>
       writeDurably(this.files, this.pathOf(name), [new TextEncoder().encode(`${text}\n`)]);
     await this.files.makeFolder(this.path);
-    await write('.gitignore', '# This backup contains private keys and the secret of every group.\n*');
+    await write(
+      '.gitignore',
+      `# This backup contains private keys and the secret of every group in ${inventoryFile}.\n*`,
+    );
     const [serverKey, ...server] = keys.server;
     const [hostKey, ...host] = keys.host;
     // A key that is about to be replaced is a former one by now, so this order never loses it.
