@@ -26,7 +26,7 @@ import { WebRtcHealth } from '../transport/webrtc/webrtc-health.ts';
 import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
 import { OpenConnections } from '../transport/network/open-connections.ts';
 import { serveCommitRequests } from './commit-requests.ts';
-import { customDatabaseLock, sharedDatabase } from './database-names.ts';
+import { customDatabaseLock, sharedDatabase } from '../storage/indexeddb/database-names.ts';
 import { isMobileDevice } from '../transport/device.ts';
 import { PageDatabase } from './page-database.ts';
 import { watchNetwork } from './page-network.ts';

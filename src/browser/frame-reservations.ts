@@ -8,7 +8,7 @@
  */
 import { browserRequests } from '../browser-requests.ts';
 import { withLock } from '../with-lock.ts';
-import { reservationLock } from './database-names.ts';
+import { reservationLock } from '../storage/indexeddb/database-names.ts';
 
 const reservations = /* @__PURE__ */ Symbol.for('flotilla.reservations');
 

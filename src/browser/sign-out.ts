@@ -21,7 +21,7 @@ import { requestCommitIndexes } from './commit-requests.ts';
 import { eraseKeptText } from './kept-text.ts';
 import { reportDelays } from './report-delays.ts';
 import { findMissingFeature, usableLocks } from './required-features.ts';
-import { customDatabaseLock, sharedDatabase, tabDatabaseLock } from './database-names.ts';
+import { customDatabaseLock, sharedDatabase, tabDatabaseLock } from '../storage/indexeddb/database-names.ts';
 import { recentSignOuts, type SignOutAnswer, signOutName, type SignOutRequest } from './sign-out-listener.ts';
 import { databaseNames } from './storage-inspection.ts';
 import { unloadTimes } from './unload-times.ts';

@@ -20,7 +20,7 @@ import { waitForCommitIndex } from './stored-commit.ts';
 import { exportGroup } from '../storage/write-backup.ts';
 import { compressBackup, type CompressionOption } from '../storage/compressed-backup.ts';
 import { BackupFile } from '../storage/read-backup.ts';
-import { isTabDatabase } from './database-names.ts';
+import { isTabDatabase } from '../storage/indexeddb/database-names.ts';
 import { reportDelays } from './report-delays.ts';
 
 /** A report on one group's stored data in this browser. Returned by `inspectStorage`. */

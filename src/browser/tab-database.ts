@@ -1,7 +1,7 @@
 /** Chooses and locks the database of a tab that is its own member (`member: 'tab'`). */
 import { RaftError } from '../errors.ts';
 import type { StoreLock } from '../host/platform.ts';
-import { databasePrefix, reservationLock, tabDatabaseLock } from './database-names.ts';
+import { databasePrefix, reservationLock, tabDatabaseLock } from '../storage/indexeddb/database-names.ts';
 import {
   awaitRelease,
   frameNames,

@@ -1,7 +1,7 @@
 /** `signOut` in a page. `e2e/sign-out.spec.ts` covers real tabs. */
 import { openPage } from './page.ts';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { customDatabaseLock } from '../../src/browser/database-names.ts';
+import { customDatabaseLock } from '../../src/storage/indexeddb/database-names.ts';
 import {
   type SignOutAnswer,
   SignOutListener,

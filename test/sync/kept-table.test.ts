@@ -1,7 +1,7 @@
 /** Kept rows in IndexedDB: their transactions, and how they leave with their group. */
 import { openPage } from '../calls/page.ts';
 import { expect, onTestFinished, test } from 'vitest';
-import { sharedDatabase } from '../../src/browser/database-names.ts';
+import { sharedDatabase } from '../../src/storage/indexeddb/database-names.ts';
 import { createGroup, signOut } from '../../src/index.ts';
 import { outboxStore } from '../../src/storage/cross-tab-database.ts';
 import { IndexedDbDatabase } from '../../src/storage/indexeddb/indexeddb.ts';
