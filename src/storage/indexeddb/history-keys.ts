@@ -9,7 +9,7 @@ export const recordKind = 'history-record';
 export const dataKind = 'history';
 
 /** Returns the keys of one kind whose `erasedAt` is in [`from`, `to`). */
-export const historyRange = (group: GroupId, kind: string, from = 0, to = Infinity): IDBKeyRange =>
+export const historyRange = (group: GroupId, kind: string, from = 0, to: number = Infinity): IDBKeyRange =>
   IDBKeyRange.bound([group, kind, from], [group, kind, to]);
 
 /** Issues the requests that delete the states whose `erasedAt` is in [`from`, `to`). */

@@ -23,6 +23,7 @@ import { retry } from '../../retry.ts';
 import { systemClock } from '../../system-clock.ts';
 import { orderedTables, singleTables } from '../record-tables.ts';
 import { formatVersion } from '../record-format.ts';
+import { isTabDatabase } from './database-names.ts';
 import { dataKind, recordKind } from './history-keys.ts';
 
 const objectStores = ['host', 'groups', ...singleTables, ...orderedTables] as const;
@@ -200,24 +201,34 @@ export function isDuplicateKey(error: unknown): boolean {
 /** The delays before a write is repeated, in milliseconds. Browsers delete a `Blob` some time after the commit. */
 const quotaDelaysMs = [0, 50, 250, 700];
 
+/** The writes of this page that are about to be repeated. A deletion waits for them, or they would undo it. */
+export const repeatedWrites: Set<Promise<unknown>> = new Set();
+
+function isFull(error: unknown): boolean {
+  const cause = error instanceof RaftError ? error.cause : error;
+  return isError(cause) && (cause.name === 'QuotaExceededError' || cause.message === noReason);
+}
+
 /** Runs `write`. If it exceeds the quota, deletes the version history of all groups, and repeats it (K20). */
-async function withRoom<Result>(write: () => Promise<Result>): Promise<Result> {
-  for (const delayMs of quotaDelaysMs) {
-    try {
-      return await write();
-    } catch (error) {
-      const isFull = nameOf(error instanceof RaftError ? error.cause : error) === 'QuotaExceededError';
-      if (!isFull || !(await dropHistories().catch(() => false))) throw error;
-    }
-    if (delayMs > 0) await pause(systemClock, delayMs);
-  }
-  return write();
+function withRoom<Result>(write: () => Promise<Result>, attempt = 0): Promise<Result> {
+  return write().catch((error: unknown) => {
+    const delayMs = quotaDelaysMs[attempt];
+    if (delayMs === undefined || !isFull(error)) throw error;
+    const repeat = async (): Promise<Result> => {
+      if (!(await dropHistories().catch(() => false))) throw error;
+      if (delayMs > 0) await pause(systemClock, delayMs);
+      return withRoom(write, attempt + 1);
+    };
+    const repeated = repeat();
+    repeatedWrites.add(repeated);
+    return repeated.finally(() => repeatedWrites.delete(repeated));
+  });
 }
 
 /** Runs `dropHistory` on each of Flotilla's databases, because they share the quota of their origin. */
 async function dropHistories(): Promise<boolean> {
   const drops = (await indexedDB.databases()).map(
-    async ({ name = '' }) => /^flotilla-(stores|\d+)$/.test(name) && dropHistory(name).catch(() => false),
+    async ({ name = '' }) => isTabDatabase(name) && dropHistory(name).catch(() => false),
   );
   return (await Promise.all(drops)).includes(true);
 }

@@ -1,8 +1,9 @@
 /**
  * The `HistoryStore` of one group in IndexedDB. `history-keys.ts` describes its keys.
  *
- * Data is stored as a `Blob`, whose deletion frees its space at once. Chromium frees a small byte array only at a later
- * compaction. Records have keys of their own, because a `Blob` that was read stays on disk until it is collected.
+ * Deleting data must free its space at once, which Chromium does only for a value in a file of its own: a `Blob`, or a
+ * byte array above 64 KiB. A `Blob` that was read keeps its file until it is garbage collected, so only small data is
+ * stored as one, and records have keys of their own.
  */
 import type { RaftError } from '../../errors.ts';
 import type { GroupId } from '../../ids.ts';
@@ -14,6 +15,8 @@ import { type DatabaseUser, indexedDbError, readAtOnce, writeAtOnce } from './in
 const reading = 'reading the history';
 const writing = 'writing the history';
 const clearedKind = 'history-cleared';
+/** Above Chromium's threshold, with a margin for its own compression. */
+const minArrayBytes = 68 * 1024;
 
 export class IndexedDbHistory implements HistoryStore {
   readonly #connection: DatabaseUser;
@@ -71,7 +74,7 @@ export class IndexedDbHistory implements HistoryStore {
           if (data) store.put(wrap(data), this.#keyOf(dataKind, record));
         }
       });
-    let error = await writeAs((data) => new Blob([data as Uint8Array<ArrayBuffer>]));
+    let error = await writeAs((data) => (data.length < minArrayBytes ? new Blob([data.slice()]) : data));
     // A private window of Safari may refuse a `Blob`.
     if (error?.code === 'STORAGE_FAILED') error = await writeAs((data) => data);
     if (error !== null) throw error;

@@ -20,6 +20,7 @@ import {
   isDuplicateKey,
   type IdbDatabase,
   readAtOnce,
+  repeatedWrites,
   transactionOptions,
   writeAtOnce,
 } from './indexeddb-connection.ts';
@@ -64,6 +65,8 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
   readonly #name: string;
   readonly #connection: IndexedDbConnection;
   readonly #requestedDurability: 'strict' | 'relaxed';
+  /** The running calls of `updateGroup`, oldest first. */
+  readonly #updates = new Set<{ readonly group: GroupId; readonly fields: Map<string, unknown> }>();
 
   private constructor(
     name: string,
@@ -182,27 +185,32 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
   }
 
   override async updateGroup(group: GroupId, change: GroupChange, options?: WriteOptions): Promise<void> {
-    await this.#connection.use(`updating the record of group ${group}`, (database) =>
-      writeAtOnce(
-        database,
-        ['groups'],
-        (transaction) => {
-          const groups = transaction.objectStore('groups');
-          for (const [field, value] of Object.entries(change)) groups.put(value, [group, field]);
-        },
-        options?.isRelaxed === true ? 'relaxed' : 'strict',
-      ),
-    );
+    const update = { group, fields: new Map<string, unknown>(Object.entries(change)) };
+    const earlier = [...this.#updates].filter((other) => other.group === group);
+    const write = (transaction: IDBTransaction): void => {
+      for (const [field, value] of update.fields) {
+        transaction.objectStore('groups').put(value, [group, field]);
+        // If an earlier update is repeated after this one, it must not put its older value back.
+        for (const { fields } of earlier) if (fields.has(field)) fields.set(field, value);
+      }
+    };
+    const durability = options?.isRelaxed === true ? 'relaxed' : 'strict';
+    this.#updates.add(update);
+    await this.#connection
+      .use(`updating the record of group ${group}`, (database) => writeAtOnce(database, ['groups'], write, durability))
+      .finally(() => this.#updates.delete(update));
   }
 
-  override removeGroup(group: GroupId): Promise<void> {
+  override async removeGroup(group: GroupId): Promise<void> {
+    if (repeatedWrites.size > 0) await Promise.allSettled(repeatedWrites);
     return this.#connection.use(`deleting group ${group}`, async (database) => {
       while (!(await removeAll(database, group)));
     });
   }
 
   /** @internal */
-  removeKept(group: GroupId): Promise<unknown> {
+  async removeKept(group: GroupId): Promise<unknown> {
+    if (repeatedWrites.size > 0) await Promise.allSettled(repeatedWrites);
     return this.#connection.use('writing to the storage', (database) =>
       writeAtOnce(database, ['chunks'], (transaction) =>
         transaction.objectStore('chunks').delete(keptRange(group, 'kept')),
