@@ -9,6 +9,8 @@ export interface HistoryEntry {
   readonly version: number;
   /** The approximate size of the state, before compression. */
   readonly bytes: number;
+  /** Whether the state then lost at least a tenth of its size, at once or step by step. */
+  readonly isBeforeLoss: boolean;
 }
 
 /**

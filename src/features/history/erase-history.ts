@@ -10,12 +10,13 @@ export function eraseHistory(context: FeatureContext): GroupFeature {
       const { machine, applier } = member.components;
       const { erasedAt } = machine;
       if (erasedAt === 0 || erasedAt === handled) return;
-      // A recovery can lower the index, so a higher one may be an earlier erasure. A frozen state cannot tell.
       const isFrozen = isCopy || applier.refusal !== null;
       if (!isFrozen && member.appliedIndex < member.savedCommit) return;
       handled = erasedAt;
+      // A recovery can lower the index, so a higher one may be an earlier erasure. A tab that lags cannot tell.
+      const mayLag = isFrozen || !context.replicas.isPrimary();
       // After a failure, the next change tries again.
-      context.platform.database.eraseHistory?.(context.record.group, erasedAt, isFrozen).catch(() => (handled = 0));
+      context.platform.database.eraseHistory?.(context.record.group, erasedAt, mayLag).catch(() => (handled = 0));
     },
   };
 }

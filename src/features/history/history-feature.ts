@@ -5,7 +5,7 @@ import { RaftError } from '../../errors.ts';
 import { type GroupHistory, type HistoryEntry, unsupportedHistory } from '../../group/history.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { AnyReplica, GroupFeature } from '../../host/feature.ts';
-import type { HistoryStore } from '../../storage/history-store.ts';
+import type { HistoryRecord, HistoryStore } from '../../storage/history-store.ts';
 import { IndexedDbHistory } from '../../storage/indexeddb/indexeddb-history.ts';
 import { readMigrated, readRaw } from './history-reader.ts';
 import { HistoryWriter } from './history-writer.ts';
@@ -22,6 +22,13 @@ const expiryIntervalMs = 60 * 60 * 1000;
 type EntryId = Pick<HistoryEntry, 'at'>;
 
 const validateEntry = object<EntryId>({ at: integerInRange(0) }, 'at');
+
+const entryOf = ({ at, form, bytes, lostBytes }: HistoryRecord): HistoryEntry => ({
+  at,
+  version: form,
+  bytes,
+  isBeforeLoss: lostBytes !== undefined,
+});
 
 export function createHistory(context: FeatureContext): GroupFeature & { readonly history: GroupHistory<unknown> } {
   const { group } = context.record;
@@ -43,6 +50,7 @@ class HistoryFeature implements GroupFeature {
   /** The current state as of the last change, and the monotonic time of that change. */
   #latest: SeenState | null = null;
   #changedAt = 0;
+  #lossStoredAt = -Infinity;
   #hasMarkedReplay = false;
   /** Set while a change waits for a pause. */
   #cancelPause: (() => void) | undefined;
@@ -54,7 +62,7 @@ class HistoryFeature implements GroupFeature {
         // The user may be about to restore, and must be able to come back.
         this.#flush();
         const records = await this.#writer.list();
-        return records.map(({ at, form, bytes }) => ({ at, version: form, bytes })).reverse();
+        return records.map(entryOf).reverse();
       }),
     read: (entry) => this.#whileOpen(() => this.#read(entry, readMigrated)),
     readRaw: (entry) => this.#whileOpen(() => this.#read(entry, readRaw)),
@@ -106,7 +114,10 @@ class HistoryFeature implements GroupFeature {
     }
     // A halted page is about to be reloaded with other code.
     const isLastChance = applier.refusal !== null && this.#cancelPause !== undefined;
-    if (watch.isUrgent || isLastChance) this.#flush();
+    // A user who sees a loss may reload at once. The limit is for states that shrink all the time, such as a queue.
+    const isNewLoss = watch.hasLoss && this.#changedAt - this.#lossStoredAt >= maxWaitMs;
+    if (isNewLoss) this.#lossStoredAt = this.#changedAt;
+    if (watch.isUrgent || isLastChance || isNewLoss) this.#flush();
   }
 
   close(): void {

@@ -89,6 +89,7 @@ export class HistoryWriter {
     const newest = records.at(-1);
     if (records.some(({ at }) => at === this.#storedAt.get(state))) return;
     if (state.isReplayed && (newest === undefined || newest.version > version)) return;
+    if (state.isSecondary && state.at < Math.max(this.#inherited?.at ?? 0, await store.clearedAt())) return;
 
     const encoded = await encodeState(state.instance.snapshot(), store);
     const { checksum } = encoded;

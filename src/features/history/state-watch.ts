@@ -15,6 +15,8 @@ import { isLargeLoss } from './thinning.ts';
 /** A committed state in memory. Its `bytes` are 0 if an earlier copy of Flotilla has defined the machine. */
 export interface SeenState extends Pick<HistoryRecord, 'at' | 'erasedAt' | 'version' | 'form' | 'bytes'> {
   readonly instance: Pick<MachineInstance<unknown, unknown>, 'snapshot'>;
+  /** Whether an in-memory replica saw it, which may have lagged behind the primary tab. */
+  readonly isSecondary: boolean;
   /** When the next state was seen; null for the current one. */
   replacedAt: number | null;
   /** Whether a replay has passed it on the way to an upgrade. The history may be beyond that upgrade already. */
@@ -74,6 +76,10 @@ export class StateWatch {
     return this.#urgent.length > 0;
   }
 
+  get hasLoss(): boolean {
+    return Boolean(this.#burst?.loss);
+  }
+
   /** Call this while the application reads the replica. With access control, the stored log is applied only later. */
   begin(): void {
     if (this.#phase.kind === 'live' || this.#phase.until !== null) return;
@@ -111,7 +117,8 @@ export class StateWatch {
     if (version === null || isUnidentified || instance === undefined) return;
     const { form, stateBytes: bytes = 0 } = instance.inner ?? instance;
     const at = Math.floor(this.#clock.wallTime());
-    const state: SeenState = { at, erasedAt, version, form, bytes, instance, replacedAt: null };
+    const { isSecondary } = this.#replica;
+    const state: SeenState = { at, erasedAt, version, form, bytes, instance, isSecondary, replacedAt: null };
     const burst = this.#burst;
     if (burst === null) {
       this.#burst = burstFrom(state);

@@ -70,8 +70,9 @@ const totalBytes = (records: readonly HistoryRecord[]): number =>
   records.reduce((sum, { storedBytes }) => sum + storedBytes, 0);
 
 /**
- * Returns the states that fit the bounds. After the landmarks have their places, the first to go is the one that has
- * lasted the shortest time for its age. The last state of a day thus outlives the steps that led to it.
+ * Returns the states that fit the bounds. After the landmarks have their places, the first to go is the one that
+ * stands for the shortest time for its age: its own, and that of the deleted states before it. The last state of a day
+ * thus outlives the steps that led to it, and the gaps grow with age.
  */
 export function thin(records: readonly HistoryRecord[]): HistoryRecord[] {
   const landmarks: HistoryRecord[] = [];
@@ -82,9 +83,11 @@ export function thin(records: readonly HistoryRecord[]): HistoryRecord[] {
   const kept = records.filter((record) => landmarks.includes(record) || record.storedBytes <= freeBytes);
   const end = (records.at(-1)?.at ?? 0) + 1;
   while (kept.length > maxStates || totalBytes(kept) > maxStoredBytes) {
-    const worth = kept.map((record, i) =>
-      landmarks.includes(record) ? Infinity : ((kept[i + 1]?.at ?? end) - record.at) / (end - record.at),
-    );
+    const worth = kept.map((record, i) => {
+      // The oldest state stands for all earlier time. Otherwise regular edits would leave only the most recent ones.
+      const spanMs = (record.replacedAt ?? end) - (kept[i - 1]?.replacedAt ?? 0);
+      return landmarks.includes(record) ? Infinity : spanMs / (end - record.at);
+    });
     kept.splice(worth.indexOf(Math.min(...worth)), 1);
   }
   return kept;
