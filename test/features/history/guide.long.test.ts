@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { afterEach, assert, beforeEach, expect, test, vi } from 'vitest';
 import { defineMachine, type Group, type HistoryEntry, type MachineDefinition } from '../../../src/index.ts';
 import { openCluster, type VirtualCluster } from '../../../toolkit/testing/index.ts';
+import { fullTier } from '../../cases.ts';
 import { scriptDirectory } from '../../compiled-command.ts';
 
 interface OldDish {
@@ -98,7 +99,7 @@ beforeEach(() => void vi.stubGlobal('confirm', confirm.mockReset().mockReturnVal
 afterEach(() => void vi.unstubAllGlobals());
 
 async function openMenu() {
-  const cluster: Cluster = await openCluster({ machine: inEuros, members: 3, history: true });
+  const cluster = await openCluster<unknown, unknown, unknown>({ machine: inEuros, members: 3, history: true });
   const [ann, ben, eve] = cluster.members;
   assert(ann && ben && eve);
   for (const { id, cents } of rightMenu) await ann.propose({ id, euros: cents / 100 });
@@ -116,7 +117,7 @@ async function expectMenu(cluster: Cluster, menu: readonly Dish[]): Promise<void
   for (const { group } of cluster.members) expect((await cluster.wait(group.read())).value).toEqual(menu);
 }
 
-test('two users repair a wrong migration at once, and the changes since then stay', async () => {
+test('two users repair a wrong migration at once, and the changes since then stay', fullTier, async () => {
   const { cluster, ann, ben } = await openMenu();
   await deploy(cluster, wrong);
   await expectMenu(cluster, damagedMenu);
@@ -154,7 +155,7 @@ test('a browser that has missed the wrong release repairs once its user agrees',
   await expectMenu(cluster, rightMenu);
 });
 
-test('a group that had not upgraded skips the wrong migration, and needs no repair', async () => {
+test('a group that had not upgraded skips the wrong migration, and needs no repair', fullTier, async () => {
   const { cluster, ann } = await openMenu();
   await deploy(cluster, corrected);
   await expectMenu(cluster, rightMenu);
@@ -162,7 +163,7 @@ test('a group that had not upgraded skips the wrong migration, and needs no repa
   expect(confirm).not.toHaveBeenCalled();
 });
 
-test('the repair fails in a browser without the earlier state', async () => {
+test('the repair fails in a browser without the earlier state', fullTier, async () => {
   const { cluster, ann } = await openMenu();
   await deploy(cluster, wrong);
   await deploy(cluster, corrected);
