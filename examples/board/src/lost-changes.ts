@@ -2,7 +2,7 @@
 import type { GroupCopy, LostChange } from 'flotilla';
 import { type Board, columnIds, columnRules, type Command } from './board.ts';
 
-function cardsById({ columns }: Board) {
+export function cardsById({ columns }: Board) {
   const cards = columnIds.flatMap((column) => columns[column].map((card) => ({ ...card, column })));
   return new Map(cards.map((card) => [card.id, card]));
 }

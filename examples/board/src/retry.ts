@@ -2,7 +2,7 @@
 import { type Board, type Command, findCard } from './board.ts';
 
 /** The first column has no limit, and a new card overwrites nobody's text. */
-const firstColumn = { to: 'todo', before: null } as const;
+export const firstColumn = { to: 'todo', before: null } as const;
 const newCard = (text: string): Command => ({ op: 'add', id: crypto.randomUUID(), text, ...firstColumn });
 
 /** Returns null only if the board has the change, because Flotilla then deletes it. */
