@@ -7,6 +7,7 @@ import { createCopy } from './copy.ts';
 import { Leave } from './dialogs.tsx';
 import { ErrorBoundary, Message } from './failure.tsx';
 import { GroupProvider, options } from './group.ts';
+import { History } from './history.tsx';
 import { syncOptions } from './sync.ts';
 
 export function BoardPage() {
@@ -23,6 +24,11 @@ export function BoardPage() {
     <>
       <nav>
         <Link to="/">← My boards</Link>
+        {opened.status === 'open' && (
+          <GroupProvider key={id} group={opened.group}>
+            <History isBlocked={state === 'blocked'} />
+          </GroupProvider>
+        )}
         {isGroupId(id) && <Leave id={id} />}
       </nav>
       {opened.status === 'open' && state !== 'blocked' ? (

@@ -7,7 +7,7 @@ import { useNavigate } from 'react-router';
 import { sentenceOf, useGroup } from './group.ts';
 
 /** A button that opens a modal dialog. The content is mounted only while it is open, so its state starts afresh. */
-function Dialog({ label, className, children }: { label: string; className?: string; children: ReactNode }) {
+export function Dialog({ label, className, children }: { label: string; className?: string; children: ReactNode }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [isOpen, setOpen] = useState(false);
   function open() {

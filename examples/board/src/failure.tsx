@@ -13,7 +13,7 @@ export function Message({ show }: { show: Ref<HTMLDivElement> }) {
 }
 
 /** Catches the errors of rendering, after which React would leave the page empty, and waits for the next deployment. */
-export class ErrorBoundary extends Component<{ children: ReactNode }> {
+export class ErrorBoundary extends Component<{ children: ReactNode; fallback?: ReactNode }> {
   override state: { failure?: { error: unknown } } = {};
 
   static getDerivedStateFromError = (error: unknown) => ({ failure: { error } });
@@ -21,6 +21,6 @@ export class ErrorBoundary extends Component<{ children: ReactNode }> {
   show = (element: HTMLDivElement) => showSyncStatus(explainFailure(this.state.failure?.error, syncOptions), element);
 
   override render() {
-    return this.state.failure ? <Message show={this.show} /> : this.props.children;
+    return this.state.failure ? (this.props.fallback ?? <Message show={this.show} />) : this.props.children;
   }
 }
