@@ -317,3 +317,17 @@ test('the page loads and saves without a network', async ({ visit }) => {
   await ann.reload();
   await expect(cards(ann, 'To do')).toHaveText(['Pack']);
 });
+
+test('History brings a removed card back after a reload', async ({ visit }) => {
+  const ann = await visit('Ann');
+  await add(ann, 'To do', 'Pack', 'Cook');
+  await expect(status(ann)).toHaveText('All changes are saved');
+  await button(ann, 'History').click();
+  await expect(ann.getByRole('dialog')).toContainText('The board has everything from this version.');
+  await ann.reload();
+  await button(ann, 'Remove Pack').click();
+  await expect(status(ann)).toHaveText('All changes are saved');
+  await button(ann, 'History').click();
+  await button(ann, 'Bring back 1 item').click();
+  await expect(cards(ann, 'To do')).toHaveText(['Pack', 'Cook']);
+});

@@ -6,7 +6,7 @@ import type { BrowserContext, BrowserContextOptions, Locator, Page, TestType } f
 import type { Plugin } from 'vite';
 import { serve, type Site } from '../scripts/shared/pages.ts';
 import { flotilla, offline } from '../src/vite/index.ts';
-import { test as base, expect } from './fixtures.ts';
+import { test as base, expect, type TestFixtures } from './fixtures.ts';
 
 const asStarter: Plugin = {
   name: 'starter',
@@ -24,7 +24,7 @@ export async function serveStarter(...plugins: readonly Plugin[]): Promise<Site>
 export type Visit = (name: string, address?: string, device?: BrowserContextOptions) => Promise<Page>;
 
 /** Returns the `test` of a file. Its tests share one build of the starter. */
-export function starterTest(...plugins: readonly Plugin[]): TestType<{ readonly visit: Visit }, object> {
+export function starterTest(...plugins: readonly Plugin[]): TestType<TestFixtures & { readonly visit: Visit }, object> {
   let site: Site;
   const test = base.extend<{ readonly visit: Visit }>({
     visit: async ({ browser }, use) => {
