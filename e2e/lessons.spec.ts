@@ -1,4 +1,4 @@
-/** Compares what each step of a lesson draws with the run against which `test/demo/lessons.test.ts` checks its text. */
+/** Compares what each step of a lesson draws with the run against which `lessons.long.test.ts` checks its text. */
 import type { Page } from 'playwright/test';
 import { lessons } from '../demo/lessons/all.ts';
 import { notationAt } from '../demo/lessons/lesson.ts';

@@ -9,7 +9,12 @@ export interface Area {
 const within = (folder: string, ...names: readonly string[]): string[] => names.map((name) => `${folder}/${name}`);
 
 const storeTests = within('test/server/stores', 'leases/', 'postgres/fencing');
-const cloneTests = within('test/features', 'recovery/copies.test', 'recovery/second-copy', 'access-control/cloned-');
+const cloneTests = within(
+  'test/features',
+  'recovery/copies.long.test',
+  'recovery/second-copy',
+  'access-control/cloned-',
+);
 
 export const areas: Readonly<Record<string, Area>> = {
   fencing: {
@@ -61,7 +66,7 @@ export const areas: Readonly<Record<string, Area>> = {
     ],
     tests: [
       'test/features/persistent-machine/',
-      ...within('test/server/hosting', 'catalog/checkpoint', 'backup/backups.test'),
+      ...within('test/server/hosting', 'catalog/checkpoint', 'backup/backups.long.test'),
     ],
   },
   'wake-times': {
@@ -161,7 +166,7 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   indexeddb: {
     sources: within('src/storage/indexeddb', 'indexeddb.ts', 'indexeddb-connection.ts', 'indexeddb-records.ts'),
-    tests: within('test/storage', 'indexeddb/', 'databases.test', 'stores.test', 'group-record', 'migration'),
+    tests: within('test/storage', 'indexeddb/', 'databases.test', 'stores.long.test', 'group-record', 'migration'),
   },
   'tab-failover': {
     sources: within('src/features/tabs', 'tab-failover.ts', 'orphaned-outboxes.ts'),
@@ -172,7 +177,7 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   traffic: {
     sources: [...within('src/member', 'report-pace.ts', 'rest-timer.ts'), 'src/transport/mesh/link-limit.ts'],
-    tests: within('test', 'member/report-pace', 'member/rest.test', 'transport/mesh/link-limit'),
+    tests: within('test', 'member/report-pace', 'member/rest.long.test', 'transport/mesh/link-limit'),
   },
   webrtc: {
     sources: within(
@@ -255,6 +260,6 @@ export const areas: Readonly<Record<string, Area>> = {
       ...within('src/vite/releases', 'check.ts', 'history.ts'),
       ...within('toolkit/bin/release', 'folder-writes.ts', 'run-check.ts'),
     ],
-    tests: within('test', 'vite/releases/check.test', 'cli/release/folder-writes', 'cli/release/run-check'),
+    tests: within('test', 'vite/releases/check.long.test', 'cli/release/folder-writes', 'cli/release/run-check'),
   },
 };

@@ -61,7 +61,7 @@ export function relatedTests(changed: readonly string[], sources: Sources): stri
   const importers = importersIn(sources);
   const tests = changed.flatMap((path) => {
     if (isTest(path)) return [path];
-    if (path.endsWith('.md')) return ['test/documentation.test.ts'];
+    if (path.endsWith('.md')) return ['test/documentation.long.test.ts'];
     return [...nearestTests(path, importers), ...mirroringTests(path, sources)];
   });
   return [...new Set(tests)].filter((path) => sources.has(path)).sort();

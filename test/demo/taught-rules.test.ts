@@ -11,7 +11,7 @@ import { rules } from '../../toolkit/trace/rules.ts';
 import { leadersIn } from './lesson-facts.ts';
 import { play } from './played-lesson.ts';
 
-/** How the course states each rule. `lessons.test.ts` compares these texts with the runs. */
+/** How the course states each rule. `lessons.long.test.ts` compares these texts with the runs. */
 const statements: Readonly<Record<keyof typeof rules, string>> = {
   term: 'term only ever grows',
   leader: 'a term has at most one leader',

@@ -14,7 +14,7 @@ const sources = new Map([
   ['test/core/chaos.long.test.ts', "import '../../src/core/log.ts'; import '../../src/browser/locks.ts';"],
   ['test/member/driver.test.ts', "import { Log, type Entry } from '../../src/core/log.ts';"],
   ['test/member/status.test.ts', "import type { Log } from '../../src/core/log.ts';"],
-  ['test/documentation.test.ts', ''],
+  ['test/documentation.long.test.ts', ''],
 ]);
 
 test.each([
@@ -22,7 +22,7 @@ test.each([
   ['the nearest tests if none imports it', 'src/browser/locks.ts', ['calls/open']],
   ['the users of a test helper', 'test/core/helper.ts', ['core/votes']],
   ['a long test only if it has changed', 'test/core/chaos.long.test.ts', ['core/chaos.long']],
-  ['the test of the documentation for a guide', 'docs/guides/rooms.md', ['documentation']],
+  ['the test of the documentation for a guide', 'docs/guides/rooms.md', ['documentation.long']],
   ['nothing for a deleted test', 'test/core/deleted.test.ts', []],
   ['nothing if no test reaches it', 'src/unused/cycle.ts', []],
 ])('a changed file selects %s', (_, changed, names) => {

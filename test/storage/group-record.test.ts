@@ -41,7 +41,7 @@ const keys: Required<GroupKeys> = {
   isUnlisted: true,
   isSpare: true,
 };
-// Only a database with kept rows needs `keepsFailures`: see test/sync/failure-keeper.test.ts.
+// Only a database with kept rows needs `keepsFailures`: see test/sync/failure-keeper.long.test.ts.
 const full: Required<Omit<GroupRecord, 'keepsFailures'>> = {
   ...record(group),
   account: 'auth0|zoë' as PersonId,
