@@ -311,7 +311,7 @@ test('under `npm start`, the landing page’s story runs over WebRTC @long', asy
   });
 });
 
-test('under `npm start`, tabs join the live view', async ({ openTab, demo }) => {
+test('under `npm start`, tabs join the live view @long', async ({ openTab, demo }) => {
   await withNpmStart(async (address) => {
     const first = await openTab(`${address}live/`);
     await expectMembers(first, 3);

@@ -196,7 +196,7 @@ test("each tab says that edits wait in the browser's other tabs, until they are 
   }
 });
 
-test('a draft survives a move of its card, and keeps its text if the card is removed', async ({ visit }) => {
+test('a draft survives a move of its card, and keeps its text if the card is removed @long', async ({ visit }) => {
   const ann = await visit('Ann');
   await add(ann, 'To do', 'Pack', 'Cook');
   const ben = await visit('Ben', await linkOf(ann));
@@ -220,7 +220,7 @@ test('a draft survives a move of its card, and keeps its text if the card is rem
   await expect(region(ann, 'Refused cards')).toBeEmpty();
 });
 
-test("undo and redo revert only the user's own changes", async ({ visit }) => {
+test("undo and redo revert only the user's own changes @long", async ({ visit }) => {
   const ann = await visit('Ann');
   const ben = await visit('Ben', await linkOf(ann));
   await add(ann, 'To do', 'Pack', 'Cook', 'Swim');

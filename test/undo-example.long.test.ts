@@ -1,4 +1,8 @@
-/** The machine and the stacks of `examples/undo`, in a virtual cluster. */
+/**
+ * The machine and the stacks of `examples/undo`, in a virtual cluster.
+ *
+ * @module-tag full
+ */
 import fc from 'fast-check';
 import type { RaftError } from 'flotilla';
 import { type Fault, openCluster } from 'flotilla/testing';

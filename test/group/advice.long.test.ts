@@ -1,4 +1,8 @@
-/** The sentences for users say what helps in their kind of group. */
+/**
+ * The sentences for users say what helps in their kind of group.
+ *
+ * @module-tag full
+ */
 import { assert, expect, onTestFinished, test } from 'vitest';
 import { defineMachine, type RaftError } from '../../src/index.ts';
 import { openCluster } from '../../toolkit/testing/index.ts';

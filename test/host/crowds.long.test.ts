@@ -1,4 +1,8 @@
-/** Groups with more visitors than the learner limit. The handshakes of all pairs of hosts take seconds. */
+/**
+ * Groups with more visitors than the learner limit. The handshakes of all pairs of hosts take seconds.
+ *
+ * @module-tag full
+ */
 import { expect, test } from 'vitest';
 import { joinByInvite } from '../../src/host/public-api.ts';
 import { statelessMachine } from '../../src/machine/stateless-machine.ts';

@@ -77,7 +77,7 @@ test.each<[string, number, Visits]>(
   expect(await firstOf((await enter()).group)).toMatchObject({ result: 1 });
 });
 
-test('K16 a newcomer gets the log if the snapshot cannot be read', { timeout }, async () => {
+test('K16 a newcomer gets the log if the snapshot cannot be read', { ...fullTier, timeout }, async () => {
   const { browsers, enter } = await visited(70);
   const read = vi.spyOn(RecordStorage.prototype, 'readSnapshot').mockImplementation((_of, _offset, _length, done) => {
     browsers.clock.defer(() => done(new RaftError('STORAGE_CORRUPT', 'damaged')));

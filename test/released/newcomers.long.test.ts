@@ -1,4 +1,8 @@
-/** A newcomer to a log of admissions, in a group with a page of 0.5.0 or later. */
+/**
+ * A newcomer to a log of admissions, in a group with a page of 0.5.0 or later.
+ *
+ * @module-tag full
+ */
 import { expect, test } from 'vitest';
 import { signalingUrl, Tabs } from '../host/tabs.ts';
 import { notesBy } from './server-groups.ts';

@@ -1,6 +1,8 @@
 /**
  * Counts the round trips in which two browsers without a server connect, in virtual time. The simulation omits those of
  * TCP and TLS, and all but one of ICE, DTLS and SCTP.
+ *
+ * @module-tag full
  */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';

@@ -1,4 +1,8 @@
-/** What commands, arrivals and idleness cost a page, counted in virtual time with the real mesh. */
+/**
+ * What commands, arrivals and idleness cost a page, counted in virtual time with the real mesh.
+ *
+ * @module-tag full
+ */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { fullTier } from '../../cases.ts';
 import { commandIntervalMs } from './crowd/counts.ts';

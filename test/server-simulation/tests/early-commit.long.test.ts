@@ -1,4 +1,8 @@
-/** The option `earlyCommit` with real hosts and a real server, in virtual time with round trips of 80 ms. */
+/**
+ * The option `earlyCommit` with real hosts and a real server, in virtual time with round trips of 80 ms.
+ *
+ * @module-tag full
+ */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { afterAll, describe, expect, test } from 'vitest';

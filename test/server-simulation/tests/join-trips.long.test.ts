@@ -2,6 +2,8 @@
  * Counts the round trips from opening an invite to the first state, in virtual time. "Joining a group" in
  * docs/internals/wire-format.md lists them. A simulated WebRTC connection opens one round trip after the answer, where
  * ICE, DTLS and SCTP take about four.
+ *
+ * @module-tag full
  */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';

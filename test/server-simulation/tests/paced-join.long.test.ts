@@ -1,3 +1,8 @@
+/**
+ * The order and the number of the connections that a joining WebKit page makes.
+ *
+ * @module-tag full
+ */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { expect, onTestFinished, test } from 'vitest';

@@ -1,4 +1,8 @@
-/** Tests long simulations in which users join and leave while the autopilot manages the voters. */
+/**
+ * Tests long simulations in which users join and leave while the autopilot manages the voters.
+ *
+ * @module-tag full
+ */
 import { expect, it } from 'vitest';
 import { Availability, type GroupView } from '../../../toolkit/simulation/checkers/availability.ts';
 import { nodeId } from '../../../toolkit/simulation/cluster/network.ts';

@@ -1,4 +1,8 @@
-/** Simulations whose logs are mostly membership changes and are never compacted. Ordinary plans do not reach K16. */
+/**
+ * Simulations whose logs are mostly membership changes and are never compacted. Ordinary plans do not reach K16.
+ *
+ * @module-tag full
+ */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Progress } from '../../../src/core/progress.ts';
 import { drawPlan, type Plan } from '../../../toolkit/simulation/plan.ts';

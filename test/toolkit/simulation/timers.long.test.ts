@@ -1,4 +1,8 @@
-/** Scheduled commands under random faults. */
+/**
+ * Scheduled commands under random faults.
+ *
+ * @module-tag full
+ */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Schedule } from '../../../src/machine/schedule.ts';
 import { DueRequests } from '../../../src/member/commands/due-requests.ts';

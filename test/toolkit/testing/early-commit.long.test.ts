@@ -1,4 +1,8 @@
-/** `runChaos`, `checkMachineHistory` and the virtual server in groups whose followers commit before their leader. */
+/**
+ * `runChaos`, `checkMachineHistory` and the virtual server in groups whose followers commit before their leader.
+ *
+ * @module-tag full
+ */
 import { expect, onTestFinished, test } from 'vitest';
 import { defineMachine } from '../../../src/index.ts';
 import { checkMachineHistory, type CommandSource, openCluster, runChaos } from '../../../toolkit/testing/index.ts';
