@@ -1,7 +1,8 @@
-/** Shows that the random schedules of `chaos.test.ts` detect broken rules, and how they report a failure. */
+/** Continues the random schedules of `chaos.test.ts`, and shows that they detect and report broken rules. */
 import { expect, test } from 'vitest';
 import { standardOfferRules as standard } from '../../src/core/offer-rules.ts';
 import { firstSeeds, mutantTest, PinnedSeeds } from '../pinned-seeds.ts';
+import { expectSafeSchedules, usualCount } from './chaos/expect-safe-schedules.ts';
 import { explain, playSeed } from './chaos/play-seed.ts';
 import type { Broken } from './chaos/run.ts';
 
@@ -12,6 +13,12 @@ const tooFewCopies = /too few copies/;
 const staleRead = /a stale read/;
 
 const offersUnstored: Broken = { offerRules: { offeredIndex: ({ lastSent }) => lastSent } };
+
+// Some safety bugs show only once in about 2,000 schedules.
+test.each([0, 1, 2, 3, 4].map((batch) => usualCount + 1 + 1000 * batch))(
+  'the group stays safe on 1,000 random schedules from seed %i',
+  (first) => expectSafeSchedules(first, 1000),
+);
 
 test.each<[string, Broken, RegExp?]>([
   ['E3 votes for any log', { rules: { isUpToDate: () => true } }],
