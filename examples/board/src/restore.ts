@@ -5,7 +5,7 @@ import { cardsById } from './lost-changes.ts';
 import { firstColumn, retry } from './retry.ts';
 
 /** `text` is what the earlier version had, and `detail` says what has become of it. */
-export type Difference = { key: string; text: string; detail: string; command: Command };
+type Difference = { key: string; text: string; detail: string; command: Command };
 
 /** Lists what `earlier` has and `board` lacks. Newer cards are left alone. */
 export function differences(board: Board, earlier: Board) {
