@@ -119,6 +119,21 @@ test('K20 a state that meets the quota deletes no earlier one, warns once, and i
   expect(await statesOf(group)).toHaveLength(3);
 });
 
+test.each([
+  [2, 2],
+  [3, 0],
+])('K20 %i aborts without a reason, by which WebKit reports a full disk, leave %i states', async (aborts, states) => {
+  const group = await openWithHistory();
+  const commit = Reflect.get(IDBTransaction.prototype, 'commit');
+  let left = aborts;
+  vi.spyOn(IDBTransaction.prototype, 'commit').mockImplementation(function (this: IDBTransaction) {
+    if (this.mode === 'readwrite' && this.objectStoreNames.contains('groups') && left-- > 0) this.abort();
+    else commit.call(this);
+  });
+  await group.rename('renamed');
+  expect(await storedKeys()).toHaveLength(states);
+});
+
 test('stores bytes in a browser that refuses a Blob', async () => {
   failWrites('UnknownError', (_, value) => value instanceof Blob);
   expect(await statesOf(await openWithHistory())).toEqual([['a'], ['a', 'b']]);

@@ -9,8 +9,8 @@ export const recordKind = 'history-record';
 export const dataKind = 'history';
 
 /** Returns the keys of one kind whose `erasedAt` is in [`from`, `to`). */
-export const historyRange = (group: GroupId, kind: string, from = 0, to: number = Infinity): IDBKeyRange =>
-  IDBKeyRange.bound([group, kind, from], [group, kind, to]);
+export const historyRange = (group: GroupId, kind: string, from = 0, to?: number): IDBKeyRange =>
+  IDBKeyRange.bound([group, kind, from], [group, kind, to ?? Infinity]);
 
 /** Issues the requests that delete the states whose `erasedAt` is in [`from`, `to`). */
 export function deleteHistory(transaction: IDBTransaction, group: GroupId, from?: number, to?: number): void {

@@ -204,20 +204,21 @@ const quotaDelaysMs = [0, 50, 250, 700];
 /** The writes of this page that are about to be repeated. A deletion waits for them, or they would undo it. */
 export const repeatedWrites: Set<Promise<unknown>> = new Set();
 
-function isFull(error: unknown): boolean {
-  const cause = error instanceof RaftError ? error.cause : error;
-  return isError(cause) && (cause.name === 'QuotaExceededError' || cause.message === noReason);
-}
+const exceedsQuota = (error: unknown): boolean =>
+  nameOf(error instanceof RaftError ? error.cause : error) === 'QuotaExceededError';
+
+/** An abort without a reason can be transient, so it means a full disk only after an action has had this many. */
+const maxSilentAborts = 3;
 
 /** Runs `write`. If it exceeds the quota, deletes the version history of all groups, and repeats it (K20). */
-function withRoom<Result>(write: () => Promise<Result>, attempt = 0): Promise<Result> {
+function withRoom<Result>(write: () => Promise<Result>, isFull = exceedsQuota, attempt = 0): Promise<Result> {
   return write().catch((error: unknown) => {
     const delayMs = quotaDelaysMs[attempt];
     if (delayMs === undefined || !isFull(error)) throw error;
     const repeat = async (): Promise<Result> => {
       if (!(await dropHistories().catch(() => false))) throw error;
       if (delayMs > 0) await pause(systemClock, delayMs);
-      return withRoom(write, attempt + 1);
+      return withRoom(write, isFull, attempt + 1);
     };
     const repeated = repeat();
     repeatedWrites.add(repeated);
@@ -318,6 +319,9 @@ export class IndexedDbConnection {
    */
   async use<Result>(what: string, action: (database: IdbDatabase) => Promise<Result>): Promise<Result> {
     const isTransient = (error: unknown): boolean => !this.#isClosed && isLost(error);
+    let silentAborts = 0;
+    const isFull = (error: unknown): boolean =>
+      exceedsQuota(error) || (isError(error) && error.message === noReason && ++silentAborts === maxSilentAborts);
     const wait = async (pauseMs: number): Promise<void> => {
       if (pauseMs === 0) return;
       this.#waiting.add(action);
@@ -325,7 +329,7 @@ export class IndexedDbConnection {
     };
     try {
       return await retry({ delaysMs: this.#options.retryPausesMs, wait, isTransient }, () =>
-        withRoom(() => this.#use(action)),
+        withRoom(() => this.#use(action), isFull),
       );
     } catch (cause) {
       throw indexedDbError(what, cause);
