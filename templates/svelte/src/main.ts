@@ -1,5 +1,7 @@
 import { mount } from 'svelte';
 import App from './App.svelte';
+// Makes an edit of the rules reload the page. After a hot update of both components, Svelte misses edits of the view.
+import './rules.ts';
 import './style.css';
 
 mount(App, { target: document.querySelector('#root')! });
