@@ -97,6 +97,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
   ) {
     super();
     this.#options = options;
+    this.serverLinkFaults = options.serverLinkFaults ?? false;
     this.timeoutMs = options.timeoutMs ?? surroundings.timeoutMs;
     this.#surroundings = surroundings;
     this.#signaling = parts.signaling;
@@ -121,6 +122,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
     if (options.group !== undefined) validateSelector(options.group, 'group');
     object(voterOptionValidators)({ voterPolicy: options.voterPolicy, phones: options.phones });
     if (options.earlyCommit !== undefined) flag(options.earlyCommit, 'earlyCommit');
+    if (options.serverLinkFaults !== undefined) flag(options.serverLinkFaults, 'serverLinkFaults');
     const server = readServerOption(options.server);
     const builds = options.builds === undefined ? null : readBuilds(options.builds);
     const servesPage = builds !== null || (server !== null && ('command' in server || server.files !== undefined));

@@ -39,6 +39,11 @@ export interface ClusterOptions<State, Command, Result, Count extends number = n
    * happens without this option.
    */
   readonly server?: ServerOption;
+  /**
+   * Whether the partitions, cuts, slow links and lossy links of `runChaos` and `clusterFaults` also affect the links to
+   * the group's server, which carry its commands. It changes nothing in a group without a server. Default: false.
+   */
+  readonly serverLinkFaults?: boolean;
   /** Performs the steps that a user must take before your application opens its group, such as signing in. */
   readonly enter?: Enter;
   /** Selects the group under test in a page that opens several. */

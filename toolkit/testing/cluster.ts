@@ -163,6 +163,9 @@ export function votersAmong(members: number, policy: Partial<VoterPolicy> = {}):
 const serversIn = ({ member }: GroupStatus): GroupStatus['member']['members'] =>
   member.members.filter(({ machineVersion }) => isLogOnly(machineVersion));
 
+/** Returns whether the group's server is one of its members. */
+const isHosted = (status: GroupStatus): boolean => status.server !== undefined && serversIn(status).length > 0;
+
 /**
  * Returns whether the group has the voters that its policy settles on. Beside one server, one browser votes.
  * @param needsServer whether to wait for the group's server even if it is unreachable or refuses the group
@@ -193,6 +196,10 @@ export abstract class Cluster<
   readonly members: readonly Member[] = [];
   /** The timeout of every wait, in milliseconds. A test can change it at any time. */
   abstract timeoutMs: number;
+  /** The option `serverLinkFaults`. @internal */
+  serverLinkFaults = false;
+  /** The running server that hosted the group at the last `untilLeader`, even if a browser was leading. @internal */
+  hostingServer: ClusterServer | undefined;
   readonly #networkFaults = new Set<NetworkFault<Member | ClusterServer>>();
   readonly #activeFaults = new Set<Fault>();
 
@@ -400,6 +407,7 @@ export abstract class Cluster<
       const found = statuses[place]?.member;
       leader = among[place];
       const server = this.awakeServer();
+      this.hostingServer = server !== null && statuses.some(isHosted) ? server : undefined;
       if (server !== null && followServer(statuses)) {
         leader = server;
         return true;

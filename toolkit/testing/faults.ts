@@ -1,6 +1,7 @@
 /** The named faults that `runScenario` and `playNemesis` can inject into any cluster. */
 import type { Random } from '../../src/core/random.ts';
 import { quietWaitsMs } from './busy-agreement.ts';
+import type { ClusterServer } from './cluster.ts';
 import { aCluster } from './cluster-arguments.ts';
 import type { RegisterCluster } from './cluster-clients.ts';
 
@@ -54,6 +55,30 @@ export function first(others: readonly Member[]): Member {
   return member;
 }
 
+/** Returns the server whose links the link faults affect, if there is one. */
+function targetServer(cluster: RegisterCluster): ClusterServer | undefined {
+  return cluster.serverLinkFaults ? cluster.hostingServer : undefined;
+}
+
+/** Returns the roles in a partition. Beside a server, the voting browser comes last, and so is in the majority. */
+function partitionRoles({ cluster, leader, others }: Scene): {
+  readonly leader: Member | ClusterServer;
+  readonly others: readonly Member[];
+} {
+  const server = targetServer(cluster);
+  return server === undefined ? { leader, others } : { leader: server, others: [...others, leader] };
+}
+
+/** Disturbs each link of the scene's leader, and with `serverLinkFaults` each link of the server. */
+export async function eachLeaderLink(
+  { cluster, leader, others }: Scene,
+  disturb: (leader: Member | ClusterServer, member: Member) => Promise<unknown>,
+): Promise<void> {
+  const server = targetServer(cluster);
+  for (const member of others) await disturb(leader, member);
+  if (server !== undefined) await each([leader, ...others], (member) => disturb(server, member));
+}
+
 /** The name of a built-in fault in `clusterFaults`. */
 export type ClusterFault =
   | 'leader in the minority'
@@ -77,30 +102,36 @@ export type ClusterFault =
 
 /** The built-in faults, by name. Each works on both virtual clusters and real tabs. */
 export const clusterFaults: Readonly<Record<ClusterFault, Strike>> = {
-  'leader in the minority': ({ cluster, leader, others }) => {
+  'leader in the minority': (scene) => {
+    const { leader, others } = partitionRoles(scene);
     const [few] = halves(others.slice(1));
-    return cluster.partition(
+    return scene.cluster.partition(
       [leader, ...few],
       others.filter((member) => !few.includes(member)),
     );
   },
-  'leader in the majority': ({ cluster, leader, others }) => {
+  'leader in the majority': (scene) => {
+    const { leader, others } = partitionRoles(scene);
     const [few, many] = halves(others);
-    return cluster.partition([leader, ...many], few);
+    return scene.cluster.partition([leader, ...many], few);
   },
-  /** Two sides that cannot reach each other. Only the leader reaches both. */
-  bridge: ({ cluster, others }) => cluster.partition(...halves(others)),
-  'leader hears no one': ({ cluster, leader, others }) => each(others, (member) => cluster.cut(member, leader)),
-  'leader is not heard': ({ cluster, leader, others }) => each(others, (member) => cluster.cut(leader, member)),
+  /** Sides that cannot reach each other. Only the scene's leader reaches all. A server is a side of its own. */
+  bridge: ({ cluster, others }) => {
+    const server = targetServer(cluster);
+    if (server === undefined) return cluster.partition(...halves(others));
+    return cluster.partition(...halves(others).filter((side) => side.length > 0), [server]);
+  },
+  'leader hears no one': (scene) => eachLeaderLink(scene, (leader, member) => scene.cluster.cut(member, leader)),
+  'leader is not heard': (scene) => eachLeaderLink(scene, (leader, member) => scene.cluster.cut(leader, member)),
   'leader isolated': ({ cluster, leader }) => cluster.isolate(leader),
   'leader offline': ({ leader }) => leader.offline(),
   'leader frozen': ({ leader }) => leader.freeze(),
   'leader hidden': ({ leader }) => leader.hide(),
   'leader killed': ({ leader }) => leader.crash(),
   'leader closed': ({ leader }) => leader.close(),
-  'slow links': ({ cluster, leader, others, random }) =>
-    each(others, (member) => cluster.slow(leader, member, 50 + random.below(300))),
-  'lossy links': ({ cluster, leader, others }) => each(others, (member) => cluster.lossy(leader, member, 0.2)),
+  'slow links': (scene) =>
+    eachLeaderLink(scene, (leader, member) => scene.cluster.slow(leader, member, 50 + scene.random.below(300))),
+  'lossy links': (scene) => eachLeaderLink(scene, (leader, member) => scene.cluster.lossy(leader, member, 0.2)),
   'full storage': ({ others }) => first(others).fillStorage(),
   'wrong clock': ({ leader }) => leader.jumpClock(3_600_000),
   'signaling gone': ({ cluster }) => cluster.signaling.down(),
@@ -114,6 +145,31 @@ export const clusterFaults: Readonly<Record<ClusterFault, Strike>> = {
     await each(members, (member) => member.reopen());
   },
 };
+
+/** The faults that reach a server only with `serverLinkFaults`. */
+const linkFaults: ReadonlySet<ClusterFault> = new Set([
+  'leader in the minority',
+  'leader in the majority',
+  'bridge',
+  'leader hears no one',
+  'leader is not heard',
+  'slow links',
+  'lossy links',
+]);
+
+/** Returns a sentence that names the played faults that missed the group's server, or no sentence if none did. */
+export function describeMissedFaults(
+  cluster: Pick<RegisterCluster, 'hostingServer' | 'serverLinkFaults'>,
+  played: readonly ClusterFault[],
+): readonly string[] {
+  const missed = played.filter((fault) => linkFaults.has(fault));
+  if (cluster.hostingServer === undefined || cluster.serverLinkFaults || missed.length === 0) return [];
+  return [
+    `${missed.length} of ${played.length} faults could not matter (${[...new Set(missed)].join(', ')}): they affected ` +
+      "only the links between browsers, and this group's commands go through its server. Pass " +
+      '`serverLinkFaults: true` to `openCluster` or `cluster`',
+  ];
+}
 
 /** Runs `action` for each item sequentially, because real pages share a browser. */
 async function each<Item>(items: readonly Item[], action: (item: Item) => Promise<unknown>): Promise<void> {

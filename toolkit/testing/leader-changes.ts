@@ -1,6 +1,6 @@
 /** Leader changes that the nemesis injects by default. Their timing reaches cases that random faults rarely reach. */
 import type { Pace } from './cluster-clients.ts';
-import { type ClusterFault, clusterFaults, type Scene, votingMember } from './faults.ts';
+import { type ClusterFault, clusterFaults, eachLeaderLink, type Scene, votingMember } from './faults.ts';
 
 interface LeaderChange {
   /** The fault that the report lists. */
@@ -30,14 +30,11 @@ async function overlapLeaders(scene: Scene, pace: Pace, restore: () => Promise<v
 }
 
 /** Isolates a leader whose commands are replicated but unacknowledged, so that they are resent to its successor. */
-async function interruptCommands(
-  { cluster, leader, others }: Scene,
-  pace: Pace,
-  restore: () => Promise<void>,
-): Promise<void> {
-  for (const member of others) await cluster.slow(leader, member, latencyMs);
+async function interruptCommands(scene: Scene, pace: Pace, restore: () => Promise<void>): Promise<void> {
+  const { cluster } = scene;
+  await eachLeaderLink(scene, (leader, member) => cluster.slow(leader, member, latencyMs));
   await pace.pause(slowWritingMs);
-  await cluster.isolate(leader);
+  await cluster.isolate(scene.leader);
   await pace.pause(failoverMs);
   await restore();
 }

@@ -15,7 +15,7 @@ import { seededRandom } from '../../src/core/random.ts';
 import { quietWaitsMs } from './busy-agreement.ts';
 import { aPace, type Pace, realTime, type RegisterCluster } from './cluster-clients.ts';
 import { aCluster } from './cluster-arguments.ts';
-import { type ClusterFault, clusterFaults, recover, sceneOf } from './faults.ts';
+import { type ClusterFault, clusterFaults, describeMissedFaults, recover, sceneOf } from './faults.ts';
 import { leaderChanges } from './leader-changes.ts';
 import { type ClusterActivity, clusterActivities } from './scenarios.ts';
 
@@ -29,7 +29,7 @@ export interface NemesisOptions {
   readonly faults?: readonly ClusterFault[];
   /** The time source. Default: `realTime`. */
   readonly pace?: Pace;
-  /** Receives a line with the seed, so that a failure can be reproduced. For example `console.log`. */
+  /** Receives a line with the seed, and one with any faults that could not matter. For example `console.log`. */
   readonly print: (line: string) => void;
 }
 
@@ -119,5 +119,6 @@ export async function injectFaults(
     await restore();
     await active;
   }
+  for (const sentence of describeMissedFaults(cluster, played)) print(`nemesis: ${sentence}`);
   return played;
 }

@@ -10,7 +10,15 @@ import { checkLinearizable } from '../linearizability/linearizability.ts';
 import { aPace, type Pace, realTime, type RegisterCluster, startClients } from './cluster-clients.ts';
 import { aCluster } from './cluster-arguments.ts';
 import { withEvidence } from './evidence.ts';
-import { type ClusterFault, clusterFaults, first, restore, sceneOf, type Strike } from './faults.ts';
+import {
+  type ClusterFault,
+  clusterFaults,
+  describeMissedFaults,
+  first,
+  restore,
+  sceneOf,
+  type Strike,
+} from './faults.ts';
 
 /** What the group is doing while a scenario's fault is active. */
 export type ClusterActivity =
@@ -100,6 +108,8 @@ export async function runScenario(
   const { seed = 1, faultMs = 6_000, pace = realTime } = readOptions(options);
   const random = seededRandom(seed, 0, 0);
   const scene = await sceneOf(cluster, random);
+  // oxlint-disable-next-line no-console -- the scenario passes, so no error can report this
+  for (const sentence of describeMissedFaults(cluster, [fault])) console.warn(`flotilla: ${sentence}`);
 
   let answeredAt = pace.now();
   let longestPauseMs = 0;

@@ -3,6 +3,7 @@ import { callOptions, validateFunction } from '../../../src/arguments.ts';
 import type { Cluster, ClusterMember } from '../cluster.ts';
 import { aCluster } from '../cluster-arguments.ts';
 import { withEvidenceOf } from '../evidence.ts';
+import { describeMissedFaults } from '../faults.ts';
 import { type ActionSource, Actors } from './actors.ts';
 import { checkMachineHistory } from './check-history.ts';
 import {
@@ -60,6 +61,8 @@ export async function runActionChaos(
         const leftOut = [...actors.leftOut, ...unchecked];
         if (options.invariant === undefined) leftOut.push('no `invariant` checked the rules of the application');
         for (const sentence of leftOut) print(`not checked: ${sentence}`);
+        // The nemesis has already printed these.
+        leftOut.push(...describeMissedFaults(cluster, report.faults));
         return { ...report, actions: actors.completed, leftOut };
       },
     };

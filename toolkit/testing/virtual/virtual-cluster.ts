@@ -4,6 +4,7 @@
  * milliseconds.
  */
 import {
+  flag,
   integerInRange,
   invalid,
   object,
@@ -63,6 +64,11 @@ export interface VirtualClusterOptions<State, Command, Result>
   readonly machines?: readonly Pick<MachineDefinition<unknown, never, unknown>, 'name' | 'version'>[];
   /** Runs a server whose backend creates the group. The members open it with their accounts. */
   readonly server?: boolean | VirtualServerOptions;
+  /**
+   * Whether the partitions, cuts, slow links and lossy links of `runChaos` and `clusterFaults` also affect the links to
+   * the group's server, which carry its commands. It changes nothing in a group without a server. Default: false.
+   */
+  readonly serverLinkFaults?: boolean;
   /** With `server`: the user of each browser, in order. By default a user is named after the browser's first member. */
   readonly users?: readonly string[];
   /**
@@ -111,6 +117,7 @@ const validators: Validators<VirtualClusterOptions<unknown, unknown, unknown>> =
   seed: integerInRange(0),
   // The server validates its own options. An address, as a page passes it, is ignored.
   server: (given) => (isServerOption(given) ? given : false) as typeof given,
+  serverLinkFaults: flag,
   users: listOf(validateUser),
   ...openingOptions.validators,
   ...voterOptionValidators,
@@ -196,6 +203,7 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   constructor(options: VirtualClusterOptions<State, Command, Result>, identities: SeededIdentities) {
     super();
     this.#options = options;
+    this.serverLinkFaults = options.serverLinkFaults ?? false;
     this.#identities = identities;
     this.#machines = [...(options.machines ?? [])];
     this.#users = options.server ? [...(options.users ?? [])] : [];
