@@ -54,7 +54,7 @@ test.each([
   expect([...delaying]).toEqual(expected);
 });
 
-test('the targeted leader changes reach the server, and the option changes nothing without one', async () => {
+test('the targeted leader changes reach the server, and the option changes nothing without one', fullTier, async () => {
   async function played(options: Parameters<typeof open>[0]): Promise<string> {
     const { group, pace } = await open(options);
     const lines: string[] = [];
