@@ -91,7 +91,13 @@ function commandEvents(
       const at = Math.min(recordedAt, applied[position]?.at ?? Infinity);
       const member = names.get(proposer) ?? null;
       return [
-        { at, kind: 'command', member, text: `entry ${index}${proposer === 'due' ? ', scheduled' : ''}: ${command}` },
+        {
+          at,
+          kind: 'command',
+          member,
+          index,
+          text: `entry ${index}${proposer === 'due' ? ', scheduled' : ''}: ${command}`,
+        },
         { at, kind: 'result', member, text: `entry ${index} ${outcome}` },
       ] as const;
     });

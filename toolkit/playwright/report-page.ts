@@ -16,6 +16,9 @@ const maxRows = 5000;
 const maxErrors = 10;
 const maxErrorLength = 20_000;
 
+/** How the kit's messages refer to a log entry. */
+const entryReference = /\bat index (\d+)/g;
+
 const style = `
 body { max-width: 70rem; margin: 0 auto; padding: 1rem; font: 15px/1.4 system-ui, sans-serif; color: #1a1a1a; }
 h1 { font-size: 1.4rem; }
@@ -30,21 +33,28 @@ td:first-child { text-align: right; }
 td:last-child { width: 100%; unicode-bidi: isolate; }
 .fault { background: #fde3e0; }
 .leader { background: #dfecfb; }
-.result { color: #555; }`;
+.result { color: #555; }
+tr:target { outline: 2px solid #1a1a1a; scroll-margin-top: 40vh; }`;
 
 export function formatReportPage({ title, errors, members, record, files }: FailureReport): string {
-  const shown = record.events.slice(-maxRows);
+  const messages = errors.slice(0, maxErrors).map((error) => escaped(abridged(error)));
+  const cited = new Set([...messages.join().matchAll(entryReference)].map(([, index]) => Number(index)));
+  const firstRecent = record.events.length - maxRows;
+  const shown = record.events.filter(({ index }, i) => i >= firstRecent || (index !== undefined && cited.has(index)));
+  const linkToRow = (reference: string, index: string): string =>
+    shown.some((event) => event.index === Number(index)) ? `<a href="#entry-${index}">${reference}</a>` : reference;
   const omissions = [...record.omissions];
   const hidden = record.events.length - shown.length;
-  if (hidden > 0) omissions.push(`The first ${hidden} rows are only in the trace.`);
+  if (hidden > 0) omissions.push(`${hidden} early rows are only in the trace.`);
   if (errors.length > maxErrors) omissions.push(`Only the first ${maxErrors} of ${errors.length} errors are shown.`);
   omissions.push(
     'Long values end with “…”. Reads, clicks outside runChaos, and a page’s own commands that never reached the log have no rows.',
   );
   const start = startOf(record);
-  const rows = shown.map(({ at, kind, member, text }) => {
+  const rows = shown.map(({ at, kind, member, text, index }) => {
     const cells = [((at - start) / 1000).toFixed(3), member ?? '', kind, text];
-    return `<tr class="${kind}">${cells.map((cell) => `<td>${escaped(cell)}</td>`).join('')}</tr>`;
+    const id = index === undefined ? '' : ` id="entry-${index}"`;
+    return `<tr class="${kind}"${id}>${cells.map((cell) => `<td>${escaped(cell)}</td>`).join('')}</tr>`;
   });
   const links = files.map((name) => `<a href="${encodeURIComponent(name)}">${escaped(name)}</a>`);
   return `<!doctype html>
@@ -56,10 +66,7 @@ export function formatReportPage({ title, errors, members, record, files }: Fail
 <style>${style}</style>
 <h1>Failed: ${escaped(title)}</h1>
 <p><a href="#timeline">Timeline</a> · <a href="#end">Last event</a> · In this folder: ${links.join(', ')}</p>
-${errors
-  .slice(0, maxErrors)
-  .map((error) => `<pre>${escaped(abridged(error))}</pre>`)
-  .join('\n')}
+${messages.map((message) => `<pre>${message.replaceAll(entryReference, linkToRow)}</pre>`).join('\n')}
 <h2>Members at the end</h2>
 <pre>${escaped(abridged(members))}</pre>
 <h2>Not on this page</h2>

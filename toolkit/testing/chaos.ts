@@ -11,6 +11,7 @@ import type { ClusterFault } from './faults.ts';
 import { type ActionChaosOptions, type ActionChaosReport, runActionChaos } from './machine-chaos/action-chaos.ts';
 import { type MachineChaosOptions, type MachineChaosReport, runMachineChaos } from './machine-chaos/machine-chaos.ts';
 import { type NemesisOptions, playNemesis, readNemesisOptions } from './nemesis.ts';
+import { addFaults } from './played-faults.ts';
 
 /** The result of `runChaos`. */
 export interface ChaosReport {
@@ -94,13 +95,18 @@ async function runRegisterChaos(cluster: RegisterCluster, given: NemesisOptions)
     clients.stop().catch(() => undefined);
     throw error;
   }
-  await clients.stop();
-  await cluster.untilConverged({ quietWaitMs: () => quietWaitsMs.application });
-  const { history, done: operations } = clients;
-  if (faults.length === 0 || operations === 0) {
-    throw new Error(
-      `seed ${seed} proves nothing: ${faults.length} faults injected, ${operations} operations completed`,
-    );
+  try {
+    await clients.stop();
+    await cluster.untilConverged({ quietWaitMs: () => quietWaitsMs.application });
+    const { history, done: operations } = clients;
+    if (faults.length === 0 || operations === 0) {
+      throw new Error(
+        `seed ${seed} proves nothing: ${faults.length} faults injected, ${operations} operations completed`,
+      );
+    }
+    return { faults, operations, history };
+  } catch (error) {
+    addFaults(error, faults);
+    throw error;
   }
-  return { faults, operations, history };
 }

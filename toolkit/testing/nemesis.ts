@@ -17,6 +17,7 @@ import { aPace, type Pace, realTime, type RegisterCluster } from './cluster-clie
 import { aCluster } from './cluster-arguments.ts';
 import { type ClusterFault, clusterFaults, describeMissedFaults, recover, sceneOf } from './faults.ts';
 import { leaderChanges } from './leader-changes.ts';
+import { addFaults } from './played-faults.ts';
 import { type ClusterActivity, clusterActivities } from './scenarios.ts';
 
 /** Options of `playNemesis` and `runChaos`. */
@@ -67,7 +68,13 @@ const fullCycleMs = 20_000;
  */
 export async function playNemesis(cluster: RegisterCluster, options: NemesisOptions): Promise<readonly ClusterFault[]> {
   aCluster(cluster, 'cluster');
-  return injectFaults(cluster, options, { quietWaitMs: () => quietWaitsMs.clients, hasFailed: () => false });
+  const workload: Workload = { quietWaitMs: () => quietWaitsMs.clients, hasFailed: () => false, played: [] };
+  try {
+    return await injectFaults(cluster, options, workload);
+  } catch (error) {
+    addFaults(error, workload.played);
+    throw error;
+  }
 }
 
 /** What the nemesis needs to know about the work that runs beside it. */
@@ -76,6 +83,8 @@ export interface Workload {
   readonly quietWaitMs: () => number;
   /** Once it returns true, no further fault starts. */
   readonly hasFailed: () => boolean;
+  /** Starts empty. The nemesis appends each fault as it begins, so that a run that fails midway can name them. */
+  readonly played: ClusterFault[];
 }
 
 /** The loop of `playNemesis`. */
@@ -94,7 +103,7 @@ export async function injectFaults(
   print(`nemesis: seed ${seed}`);
   const faults = chosen ?? (Object.keys(clusterFaults) as ClusterFault[]);
   const random = seededRandom(seed, 0, 0);
-  const played: ClusterFault[] = [];
+  const { played } = workload;
   // Drawing the start from `random` would change the faults of a run with `faults`.
   const start = durationMs < fullCycleMs ? seededRandom(seed, 0, 1).below(cycleLength) : 0;
   const end = pace.now() + durationMs;

@@ -9,6 +9,8 @@ export interface TimelineEvent {
   readonly member: string | null;
   /** Plain text, which may come from users. */
   readonly text: string;
+  /** The log index, if the event is a command in the log. */
+  readonly index?: number;
 }
 
 const maxEvents = 5000;

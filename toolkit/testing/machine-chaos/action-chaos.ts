@@ -60,7 +60,8 @@ export async function runActionChaos(
         checkActionsCommitted(report.history, actors);
         const leftOut = [...actors.leftOut, ...unchecked];
         if (options.invariant === undefined) leftOut.push('no `invariant` checked the rules of the application');
-        for (const sentence of leftOut) print(`not checked: ${sentence}`);
+        print(`runChaos passed (seed ${seed}): ${actors.completed} actions completed`);
+        for (const sentence of leftOut) print(`  note on coverage: ${sentence}`);
         // The nemesis has already printed these.
         leftOut.push(...describeMissedFaults(cluster, report.faults));
         return { ...report, actions: actors.completed, leftOut };

@@ -7,6 +7,7 @@ import { integerInRange, object, orInvalid, validateObject, validator } from '..
 import { validateMachine } from '../../../src/machine/machine.ts';
 import { listDifferences } from '../difference.ts';
 import { withEvidence } from '../evidence.ts';
+import { faultsOfHistory, withFaults } from '../played-faults.ts';
 import { contrastOutcomes, describeCall, describeCommand, describeOutcome, explainMisfit } from './findings.ts';
 import type { LoggedCommand, MachineHistory } from './machine-history.ts';
 import { hasAnswer, isExpected, isProposalOf, placeCalls, type Placement } from './placement.ts';
@@ -48,7 +49,8 @@ export function checkMachineHistory<State, Command, Result>(
     const replayed = replay(read);
     const placement = placeCalls(read.calls, replayed.steps);
     const [verdict, cause] = judge(read, replayed, placement);
-    const explanation = `${headings[verdict]} (seed ${read.seed}): ${cause}`;
+    const finding = `${headings[verdict]} (seed ${read.seed}): ${cause}`;
+    const explanation = verdict === 'linearizable' ? finding : withFaults(finding, faultsOfHistory.get(history) ?? []);
     const result = { verdict, explanation, leftOut: omissions(read, replayed, placement) };
     if (verdict === 'linearizable') return result;
     const { seed, start, log, calls } = read;

@@ -2,11 +2,15 @@
 import { shortText } from '../../linearizability/explanation.ts';
 import { differences, listDifferences } from '../difference.ts';
 import type { CallOutcome, LoggedCommand } from './machine-history.ts';
+import { outline } from './outline.ts';
 import { type AnyCall, hasAnswer, hasRead, isExpected, isProposalOf, type Placement } from './placement.ts';
 import type { Expected, Step } from './replay.ts';
 
+const commandLength = 600;
+
+/** The report page turns "at index N" into a link to the command's row. */
 export function describeCommand({ command, index }: LoggedCommand<unknown, unknown>): string {
-  return `${shortText(command)} at index ${index}`;
+  return `${outline(command, commandLength)} at index ${index}`;
 }
 
 export function describeOutcome(outcome: CallOutcome<unknown> | Expected): string {
@@ -16,7 +20,7 @@ export function describeOutcome(outcome: CallOutcome<unknown> | Expected): strin
 }
 
 export function describeCall(call: AnyCall): string {
-  const method = call.kind === 'read' ? 'read()' : `propose(${shortText(call.command)})`;
+  const method = call.kind === 'read' ? 'read()' : `propose(${outline(call.command, commandLength)})`;
   return `${call.member}.${method} => ${describeOutcome(call.outcome)}, from ${call.invoked} to ${call.returned}`;
 }
 

@@ -7,6 +7,7 @@ import { haveSameContent, listDifferences } from '../difference.ts';
 import { addEvidenceFile, withEvidence } from '../evidence.ts';
 import { describeCall, describeCommand, nearestStep } from './findings.ts';
 import type { MachineHistory } from './machine-history.ts';
+import { outline } from './outline.ts';
 import type { AnyCall } from './placement.ts';
 import { contextOf, formatReducerTest } from './reducer-test.ts';
 import { asReducer, type Reducer, type Replay, replay, type Step } from './replay.ts';
@@ -29,6 +30,7 @@ interface Explanation {
 
 /** A longer test would bury the failure, so it is only in the evidence. */
 const maxPrintedTestLength = 10_000;
+const stateLength = 2000;
 const testFileName = 'reducer-test.txt';
 const notReproduced = 'A replay of the reducer cannot reproduce this failure, so the commands were not shrunk.';
 
@@ -46,7 +48,11 @@ export function checkInvariant<State>(
   const { steps } = replayed;
   const { seed, start, log } = history;
   const failure = (where: string, state: unknown, { cause }: Violation, { lines, evidence }: Explanation): Error => {
-    const message = [`the invariant fails ${where}: ${reasonOf(cause)}`, `  state: ${shortText(state)}`, ...lines];
+    const message = [
+      `the invariant fails ${where}: ${reasonOf(cause)}`,
+      `  state: ${outline(state, stateLength)}`,
+      ...lines,
+    ];
     const error = new Error(message.join('\n'), { cause });
     return withEvidence(error, 'invariant.txt', { state, ...evidence, seed, start, log });
   };

@@ -8,6 +8,7 @@ import { type Pace, realTime, type RegisterCluster } from '../cluster-clients.ts
 import { withEvidenceOf } from '../evidence.ts';
 import type { ClusterFault } from '../faults.ts';
 import { injectFaults, type NemesisOptions, nemesisValidators, type Workload } from '../nemesis.ts';
+import { faultsOfHistory, withFaults } from '../played-faults.ts';
 import type { Actors } from './actors.ts';
 import { checkInvariant } from './invariant.ts';
 import { LogRecorder } from './log-recorder.ts';
@@ -97,6 +98,7 @@ export async function runWorkload<Report>(
   const workload: Workload = {
     quietWaitMs: () => quietWaitsMs[actors !== null || clients.isApplicationWriting ? 'application' : 'clients'],
     hasFailed: () => actors !== null && actors.failure !== null,
+    played: [],
   };
   try {
     // The nemesis proposes no commands, so the type of the machine does not matter to it.
@@ -110,14 +112,18 @@ export async function runWorkload<Report>(
     if (command !== undefined) checkSomeApplied(calls);
     const history = { machine, seed, start: recorder.start, log: recorder.log, calls };
     if (invariant !== undefined) checkInvariant(history, invariant);
-    return variant.conclude({ faults, operations: calls.filter(hasAnswer).length, history });
+    const report = variant.conclude({ faults, operations: calls.filter(hasAnswer).length, history });
+    // Only now, or a check within `conclude` would name the faults a second time.
+    faultsOfHistory.set(history, faults);
+    return report;
   } catch (cause) {
     // Do not await the clients: a fault that is still active may block their last calls.
     clients.stop().catch(() => undefined);
     actors?.abandon();
     const reasons = [cause instanceof Error ? cause.message : String(cause)];
     if (actors?.failure && actors.failure !== cause) reasons.push(`Before that, ${actors.failure.message}`);
-    throw withEvidenceOf(cause, new Error(`runChaos failed (seed ${seed}): ${reasons.join('\n\n')}`, { cause }));
+    const message = withFaults(`runChaos failed (seed ${seed}): ${reasons.join('\n\n')}`, workload.played);
+    throw withEvidenceOf(cause, new Error(message, { cause }));
   }
 }
 
