@@ -11,6 +11,7 @@ import { expect, test } from './fixtures.ts';
 
 const cli = join(dirname(createRequire(import.meta.url).resolve('playwright/package.json')), 'cli.js');
 const kit = new URL('../toolkit/playwright/index.ts', import.meta.url).href;
+const testing = new URL('../toolkit/testing/index.ts', import.meta.url).href;
 const markup = '</td><script>document.title = 1</script><img src=x>';
 
 /** Runs one test that must fail, and returns the result of each attempt. */
@@ -20,7 +21,9 @@ async function runFailing(body: string, launchOptions: object, retries = 0): Pro
   const reporter = [['json', { outputFile: 'report.json' }]];
   const config = { timeout: 120_000, retries, reporter, outputDir: 'results', use: { launchOptions } };
   writeFileSync(join(cwd, 'playwright.config.mjs'), `export default ${JSON.stringify(config)};`);
-  const source = `import { expect, test } from '${kit}';\ntest('<b>fails', async ({ cluster }) => {${body}});`;
+  const source = `import { expect, test } from '${kit}';
+    import { registers, runChaos } from '${testing}';
+    test('<b>fails', async ({ cluster }) => {${body}});`;
   writeFileSync(join(cwd, 'failing.spec.mjs'), source);
   await expect(promisify(execFile)(process.execPath, [cli, 'test'], { cwd })).rejects.toThrow();
   const { suites, errors } = JSON.parse(readFileSync(join(cwd, 'report.json'), 'utf8')) as JSONReport;
@@ -93,4 +96,49 @@ test('a test that times out with a hung page leaves the files of each cluster an
   const pages = [...new Set(results.flatMap(reportsIn))].map((path) => readFileSync(path, 'utf8'));
   expect(pages.map((text) => text.includes('The page of a did not respond'))).toEqual([true, false, true, false]);
   for (const text of pages) expect(text).toMatch(/Test timeout.*a leads term/s);
+});
+
+test('page errors are printed and on the timeline, and fail a test only with `failOnPageErrors` @long', async ({
+  launchOptions,
+  page,
+}) => {
+  const [result] = await runFailing(
+    `const [a] = (await cluster({ members: 1, failOnPageErrors: true })).members;
+    const [lenient] = (await cluster({ members: 1 })).members;
+    await lenient.page.evaluate(() => reportError(new Error('tolerated')));
+    await a.page.addScriptTag({ content: 'throw "<b>text"' });
+    await a.crash();
+    await a.reopen();
+    await a.page.evaluate(() => void setTimeout(() => Promise.reject(new TypeError('last step'))));`,
+    launchOptions,
+  );
+  if (result === undefined) throw new Error('the test did not run');
+  expect(result.errors).toHaveLength(1);
+  expect(result.error?.message).toMatch(/1 × member a: <b>text\n.*1 × member a: TypeError: last step/);
+  expect(JSON.stringify(result.stderr)).toMatch(/page of member a: Error: tolerated.*failOnPageErrors/);
+  await page.goto(pathToFileURL(reportsIn(result)[0] ?? '').href);
+  await expect(page.locator('.error')).toContainText(['<b>text', 'TypeError: last step']);
+});
+
+test('`runChaos` fails for a page error, and its headline links to the row of a command @long', async ({
+  launchOptions,
+  page,
+}) => {
+  const [result] = await runFailing(
+    `const group = await cluster({ members: 2, failOnPageErrors: true });
+    const run = { machine: registers, seed: 1, durationMs: 100, faults: ['signaling gone'] };
+    const put = (key) => ({ id }) => ({ key, input: { operation: 'put', value: id } });
+    const act = ({ page }) => page.evaluate(() => reportError(new Error('no leader')));
+    await expect(runChaos(group, { ...run, command: put('allowed'), act }))
+      .rejects.toThrow(/seed 1.*member a: Error: no leader.*signaling gone/s);
+    const invariant = (state) => !JSON.stringify(state).includes('forbidden');
+    await runChaos(group, { ...run, command: put('forbidden'), invariant });`,
+    launchOptions,
+  );
+  if (result === undefined) throw new Error('the test did not run');
+  expect(result.errors.map(({ message }) => message)).toEqual([expect.stringContaining('the invariant fails')]);
+  await page.goto(pathToFileURL(reportsIn(result)[0] ?? '').href);
+  await page.getByRole('link', { name: 'at index' }).click();
+  await expect(page.locator('tr:target')).toContainText('"forbidden"');
+  await expect(page.locator('tr:target')).toBeInViewport();
 });

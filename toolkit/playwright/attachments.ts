@@ -5,10 +5,33 @@ import type { EvidenceFile } from '../testing/evidence.ts';
 import type { TabCluster } from './cluster.ts';
 import { formatAnnotatedTrace } from './cluster-record.ts';
 import { beforeDeadline, pageTimeoutMs } from './deadline.ts';
+import { playwright } from './installed-playwright.ts';
 import { formatReportPage } from './report-page.ts';
 import { reportedAs } from './reporting.ts';
+import { printWarning } from './warnings.ts';
 
 type AnyCluster = TabCluster<never, never, never>;
+
+/** Reports the page errors that `runChaos` has not. With `failOnPageErrors`, they fail the test. */
+export async function reportPageErrors({ members, pageErrors }: AnyCluster, testInfo: TestInfo): Promise<void> {
+  const failsTest = pageErrors.failsTest && testInfo.status !== 'skipped';
+  if (failsTest) {
+    // A page reports an error of the test's last step in a later task.
+    const tasks = members
+      .filter(({ isAwake }) => isAwake)
+      .map(({ page }) => reportedAs(page, null, () => page.evaluate('new Promise((done) => setTimeout(done))')));
+    await beforeDeadline(Promise.allSettled(tasks), pageTimeoutMs, () => undefined);
+  }
+  const summary = pageErrors.takeSummary();
+  if (summary === null) return;
+  if (failsTest) {
+    // Unlike a throw, a soft assertion marks the test as failed at once, so it gets its report and screenshots.
+    playwright.expect.soft('uncaught errors', summary).toBe('no errors');
+  } else {
+    testInfo.annotations.push({ type: 'warning', description: summary });
+    printWarning(summary);
+  }
+}
 
 /** Writes the evidence of the kit's errors, and returns the files' names. The last of a kind keeps its plain name. */
 export async function writeEvidence(evidence: readonly EvidenceFile[], testInfo: TestInfo): Promise<readonly string[]> {

@@ -15,6 +15,7 @@ import {
 } from '../testing/cluster.ts';
 import type { LinkFaults } from '../testing/faulty-link.ts';
 import { Interruptions } from '../testing/interruptions.ts';
+import { PageErrors } from '../testing/page-errors.ts';
 import { timelineOf } from '../testing/timeline.ts';
 import { voterOptionValidators } from '../testing/voter-options.ts';
 import type { BrowserProfile } from './browser.ts';
@@ -47,8 +48,10 @@ import { reportedAs } from './reporting.ts';
 import { readServerOption } from './server-options.ts';
 import { ServerProcess } from './server-process.ts';
 import { type PageServer, readScript, servePage, SignalingUnderTest } from './servers.ts';
+import { SharedHosts } from './shared-hosts.ts';
 import { applyStorageState, omittedParts, readStorageState } from './storage-state.ts';
 import { checkServerOf, TabServer } from './tab-server.ts';
+import { printWarning } from './warnings.ts';
 
 /**
  * The range of the polling interval, in milliseconds. The interval backs off, because each poll uses CPU in the pages.
@@ -71,6 +74,10 @@ export class TabCluster<State, Command, Result> extends Cluster<
   declare readonly signaling: Cluster<State, Command, Result>['signaling'] & { readonly url: string };
   /** The server that hosts the group, if it has one. Network faults accept it in place of a member. */
   readonly server: TabServer;
+  /** @internal */
+  readonly pageErrors: PageErrors;
+  /** Null if the members share no browser, or are meant to be one user. */
+  readonly #sharedHosts: SharedHosts | null;
   readonly #process: ServerProcess | null;
   readonly #options: ClusterOptions<State, Command, Result>;
   readonly #surroundings: ClusterSurroundings;
@@ -105,6 +112,10 @@ export class TabCluster<State, Command, Result> extends Cluster<
     this.#builds = parts.builds;
     this.#hook = parts.hook;
     this.#process = parts.process;
+    const { failOnPageErrors = false, isolation = 'tab', storageState } = options;
+    this.pageErrors = new PageErrors({ failsTest: failOnPageErrors, timeline: timelineOf(this), print: printWarning });
+    const mayShareSignIn = isolation === 'tab' && storageState !== true;
+    this.#sharedHosts = mayShareSignIn ? new SharedHosts((message) => surroundings.warn?.(message)) : null;
     this.server = new TabServer({
       process: parts.process,
       timeoutMs: () => this.timeoutMs,
@@ -123,6 +134,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
     object(voterOptionValidators)({ voterPolicy: options.voterPolicy, phones: options.phones });
     if (options.earlyCommit !== undefined) flag(options.earlyCommit, 'earlyCommit');
     if (options.serverLinkFaults !== undefined) flag(options.serverLinkFaults, 'serverLinkFaults');
+    if (options.failOnPageErrors !== undefined) flag(options.failOnPageErrors, 'failOnPageErrors');
     const server = readServerOption(options.server);
     const builds = options.builds === undefined ? null : readBuilds(options.builds);
     const servesPage = builds !== null || (server !== null && ('command' in server || server.files !== undefined));
@@ -157,6 +169,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
       await first.reopen();
       if (server !== undefined) checkServerOf(this.#invite ?? '', this.server.address);
       await Promise.all(others.map((member) => member.reopen()));
+      await this.#sharedHosts?.checkCookies();
       await this.untilFormed(server !== undefined, voterPolicy);
     });
     this.#hasBegun = true;
@@ -170,7 +183,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
     checkLoadOptions('join', entry, { builds: this.#builds, warn: (message) => this.#surroundings.warn?.(message) });
     const member = this.addMember();
     member.entry = entry;
-    return this.admit(member);
+    return this.admit(member).finally(() => this.#sharedHosts?.checkCookies());
   }
 
   protected override newMember(name: string): Member<State, Command, Result> {
@@ -229,10 +242,12 @@ export class TabCluster<State, Command, Result> extends Cluster<
     return onSubdomain(address, `${isolation === 'none' ? 'all' : member.name}-${this.#profileOf(member).uses}`);
   }
 
-  /** Applies the project's options to a member's new page. */
+  /** Watches a member's new page, and applies the project's options to it. */
   async #configure(member: Member<State, Command, Result>, page: Page, session: CDPSession): Promise<void> {
     const { contextOptions, pageOpened } = this.#surroundings;
     pageOpened?.(page);
+    page.on('pageerror', (error) => this.pageErrors.add(member.name, error));
+    this.#sharedHosts?.watch(member.origin, page);
     await reportedAs(page, null, async () => {
       if (contextOptions !== undefined) await configurePage(page, session, contextOptions);
       if (this.#isPhone(member)) await emulatePhone(session, contextOptions);
@@ -412,6 +427,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
     const origins = [...new Set(this.members.flatMap(({ usedOrigins }) => [...usedOrigins]))];
     for (const member of this.members) member.end();
     try {
+      await this.#sharedHosts?.checkCookies();
       await Promise.all(
         this.#profiles.map((profile) => (this.#isReusing ? browsers.giveBack(profile, origins) : profile.remove())),
       );

@@ -11,7 +11,7 @@ import type { KeyValueOutput } from '../linearizability/key-value-model.ts';
 import type { RegisterCommand, Registers } from '../simulation/clients/register-machine.ts';
 import type { WaitOptions } from '../testing/cluster.ts';
 import { collectEvidence } from '../testing/evidence.ts';
-import { attachDiagnostics, attachScreenshots, snapshotPages, writeEvidence } from './attachments.ts';
+import { attachDiagnostics, attachScreenshots, reportPageErrors, snapshotPages, writeEvidence } from './attachments.ts';
 import { BrowserPool } from './browser.ts';
 import { TabCluster } from './cluster.ts';
 import { playwright } from './installed-playwright.ts';
@@ -139,8 +139,9 @@ export const test: TestType<
       const takeEvidence = collectEvidence();
       await use(open as unknown as OpenCluster);
       const evidence = takeEvidence();
-      const hasFailed = testInfo.status !== testInfo.expectedStatus;
       try {
+        for (const cluster of opened) await reportPageErrors(cluster, testInfo);
+        const hasFailed = testInfo.status !== testInfo.expectedStatus;
         const files = hasFailed ? await writeEvidence(evidence, testInfo) : [];
         for (const [i, cluster] of opened.entries()) {
           const prefix = i === 0 ? '' : `cluster-${i + 1}-`;

@@ -46,6 +46,11 @@ export interface ClusterOptions<State, Command, Result, Count extends number = n
   readonly serverLinkFaults?: boolean;
   /** Performs the steps that a user must take before your application opens its group, such as signing in. */
   readonly enter?: Enter;
+  /**
+   * Whether an uncaught error or an unhandled rejection in a member's page fails the test. Default: false, which only
+   * prints it.
+   */
+  readonly failOnPageErrors?: boolean;
   /** Selects the group under test in a page that opens several. */
   readonly group?: GroupSelector;
   /**

@@ -32,6 +32,7 @@ th, td { padding: 0.15rem 0.35rem; border-bottom: 1px solid #ddd; vertical-align
 td:first-child { text-align: right; }
 td:last-child { width: 100%; unicode-bidi: isolate; }
 .fault { background: #fde3e0; }
+.error { background: #fff1c2; }
 .leader { background: #dfecfb; }
 .result { color: #555; }
 tr:target { outline: 2px solid #1a1a1a; scroll-margin-top: 40vh; }`;

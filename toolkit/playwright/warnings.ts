@@ -1,4 +1,4 @@
-/** Reports what the kit cannot do for a test, without failing it. Used by `fixtures.ts`. */
+/** Reports what the kit cannot do for a test, without failing it. Used by the fixture and its cluster. */
 import { createHash } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,8 +8,12 @@ import type { TestInfo } from 'playwright/test';
 export function warn(testInfo: TestInfo, description: string): void {
   if (testInfo.annotations.some((annotation) => annotation.description === description)) return;
   testInfo.annotations.push({ type: 'warning', description });
+  if (isFirstInRun(testInfo, description)) printWarning(description);
+}
+
+export function printWarning(description: string): void {
   // oxlint-disable-next-line no-console -- reporters show a test's output, but most omit its annotations
-  if (isFirstInRun(testInfo, description)) console.warn(`flotilla/playwright: ${description}`);
+  console.warn(`flotilla/playwright: ${description}`);
 }
 
 /** Workers are separate processes, so they share marker files in the output directory, which each run empties. */

@@ -11,6 +11,7 @@ import type { ClusterFault } from './faults.ts';
 import { type ActionChaosOptions, type ActionChaosReport, runActionChaos } from './machine-chaos/action-chaos.ts';
 import { type MachineChaosOptions, type MachineChaosReport, runMachineChaos } from './machine-chaos/machine-chaos.ts';
 import { type NemesisOptions, playNemesis, readNemesisOptions } from './nemesis.ts';
+import { checkPageErrors } from './page-errors.ts';
 import { addFaults } from './played-faults.ts';
 
 /** The result of `runChaos`. */
@@ -104,6 +105,7 @@ async function runRegisterChaos(cluster: RegisterCluster, given: NemesisOptions)
         `seed ${seed} proves nothing: ${faults.length} faults injected, ${operations} operations completed`,
       );
     }
+    checkPageErrors(cluster, options.print);
     return { faults, operations, history };
   } catch (error) {
     addFaults(error, faults);

@@ -3,8 +3,8 @@
 export interface TimelineEvent {
   /** In milliseconds since the Unix epoch, like the times that pages record. */
   readonly at: number;
-  /** `action`: a step of a simulated user. `result`: how an action or a command ended. */
-  readonly kind: 'action' | 'command' | 'result' | 'fault' | 'leader';
+  /** `action`: a step of a simulated user. `result`: how an action or a command ended. `error`: uncaught in a page. */
+  readonly kind: 'action' | 'command' | 'result' | 'fault' | 'leader' | 'error';
   /** The member's name; null if the event concerns no single member. */
   readonly member: string | null;
   /** Plain text, which may come from users. */

@@ -8,6 +8,7 @@ import { type Pace, realTime, type RegisterCluster } from '../cluster-clients.ts
 import { withEvidenceOf } from '../evidence.ts';
 import type { ClusterFault } from '../faults.ts';
 import { injectFaults, type NemesisOptions, nemesisValidators, type Workload } from '../nemesis.ts';
+import { checkPageErrors } from '../page-errors.ts';
 import { faultsOfHistory, withFaults } from '../played-faults.ts';
 import type { Actors } from './actors.ts';
 import { checkInvariant } from './invariant.ts';
@@ -112,6 +113,7 @@ export async function runWorkload<Report>(
     if (command !== undefined) checkSomeApplied(calls);
     const history = { machine, seed, start: recorder.start, log: recorder.log, calls };
     if (invariant !== undefined) checkInvariant(history, invariant);
+    checkPageErrors(cluster, print);
     const report = variant.conclude({ faults, operations: calls.filter(hasAnswer).length, history });
     // Only now, or a check within `conclude` would name the faults a second time.
     faultsOfHistory.set(history, faults);
