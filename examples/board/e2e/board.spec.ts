@@ -16,6 +16,7 @@ function openBoard(cluster: OpenCluster) {
   return cluster({
     machine,
     isolation: 'browser',
+    failOnPageErrors: true,
     url: () => link,
     async enter(page, { invite }) {
       if (invite !== null) return;

@@ -19,7 +19,7 @@ test('the form explains a mistake, and keeps its draft across a reload', async (
 });
 
 test('two users take the last seats: one gets them, and the other can try again', async ({ cluster }) => {
-  const group = await cluster({ machine, url: '/', members: 2, isolation: 'browser' });
+  const group = await cluster({ machine, url: '/', members: 2, isolation: 'browser', failOnPageErrors: true });
   const [ann, ben] = group.members;
   const partition = await group.isolate(ben);
   await signUp(ann.page, 'Ann', maxSeats);
