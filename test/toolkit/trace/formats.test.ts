@@ -7,7 +7,7 @@ import type { NodeId } from '../../../src/core/types.ts';
 import { SimulatedCluster } from '../../../toolkit/simulation/simulated-cluster.ts';
 import { readTrace } from '../../../toolkit/trace/formats/read-trace.ts';
 import { type Line, loggedRun } from './logged-run.ts';
-import { election, linesOf, membersAtEnd, messagesIn, notesIn } from './read-traces.ts';
+import { election, linesOf, membersAtEnd, messagesIn, notesIn, remarksIn } from './read-traces.ts';
 
 describe('JSON lines', () => {
   test("events determine the members' states, and messages are inferred from vector clocks", () => {
@@ -465,6 +465,7 @@ describe('the logs of a simulated run with crashes and snapshots', () => {
   ])('yield every message and no violation when read %s', (_, lines) => {
     const trace = readTrace(linesOf(...lines));
     expect(trace.broken).toBeNull();
+    expect(remarksIn(trace)[0]).toMatch(/^No rule is broken/);
     expect(
       messagesIn(trace)
         .map((pair) => pair.replaceAll(/[\u2068\u2069]/g, ''))

@@ -83,7 +83,6 @@ test.each([
     'a follower commit index that decreases, as figure 2 allows',
     [follows('b', 1, 3, [1, 1, 1]), follows('b', 1, 2, [1, 1, 1])],
   ],
-  ['a commit index far beyond the log', [follows('b', 1, Number.MAX_SAFE_INTEGER, [1])]],
   [
     'committing an entry of an earlier term that all members store',
     [follows('b', 2, 0, [1]), leads('a', 2, 0, [1]), leads('a', 2, 1, [1])],
@@ -114,6 +113,12 @@ test.each([
     { index: 1, term: 1 },
     { index: 2, term: 2 },
   ]);
+});
+
+test('a commit index far beyond the log is a note', () => {
+  const trace = readTrace(linesOf(follows('b', 1, Number.MAX_SAFE_INTEGER, [1])));
+  expect(trace.broken).toBeNull();
+  expect(remarksIn(trace)[1]).toMatch(/^Broken rule commit-within-log/);
 });
 
 test('log checks are skipped with a remark if `first` stays 1 after a snapshot', () => {

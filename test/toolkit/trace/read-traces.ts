@@ -37,6 +37,10 @@ export const notesIn = ({ records }: ReadTrace): string[] =>
 export const remarksIn = ({ records }: ReadTrace): string[] =>
   records.flatMap((record) => (record.name === 'Note' && record.isRemark === true ? [record.text] : []));
 
+/** Returns the ids of the rules of figure 2 that a report notes as broken. */
+export const brokenRulesIn = ({ notes }: CheckReport): string[] =>
+  notes.flatMap((note) => /^Broken rule (\S+)/.exec(note)?.[1] ?? []);
+
 /** Checks files, each given as its events, as `flotilla check` does. */
 export function reportOn(files: readonly (readonly object[])[], voters?: readonly string[]): CheckReport {
   return checkTrace(

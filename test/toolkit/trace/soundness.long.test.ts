@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { coreRun } from './core-run.ts';
 import type { Line } from './logged-run.ts';
 import { paperRun } from './paper-run.ts';
-import { reportOn } from './read-traces.ts';
+import { brokenRulesIn, reportOn } from './read-traces.ts';
 
 const seeds = Array.from({ length: 5 }, (_, i) => i + 1);
 const names = ['a', 'b', 'c', 'd', 'e'];
@@ -91,8 +91,10 @@ describe.each([
   });
 
   test.each(variants)('pass with %s', (_title, variant) => {
-    for (const { seed, run } of runs)
-      expect(reportOn(filesOf(run, variant, seed)).violations, `seed ${seed}`).toEqual([]);
+    for (const { seed, run } of runs) {
+      const report = reportOn(filesOf(run, variant, seed));
+      expect([...report.violations, ...brokenRulesIn(report)], `seed ${seed}`).toEqual([]);
+    }
   });
 });
 

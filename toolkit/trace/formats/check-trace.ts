@@ -24,7 +24,7 @@ export interface CheckReport {
   readonly processes: readonly string[];
   /** The distinct violations, earliest first. */
   readonly violations: readonly ReportedViolation[];
-  /** Sentences that say what was guessed, not read or not checked, and why. */
+  /** Sentences that name the broken rules of figure 2, and say what was guessed, not read or not checked, and why. */
   readonly notes: readonly string[];
   /** For the text summary only. Absent if no commands were compared. */
   readonly hasComparedCommands?: true;

@@ -23,8 +23,11 @@ export interface ReadTrace {
 /** Converts events into trace records, and checks them against Raft's safety rules. */
 export function replay(trace: ForeignTrace): ReadTrace {
   const { table } = trace;
-  const { result, violations, notes, hasComparedCommands } = verdictOn(trace);
-  const passed = result === 'ok' ? [`No rule is broken in these ${table.length} events.`] : [];
+  const { result, violations, notes, hasRuleNotes, hasComparedCommands } = verdictOn(trace);
+  const summary = hasRuleNotes
+    ? `These ${table.length} events show no safety violation, but they do not follow figure 2.`
+    : `No rule is broken in these ${table.length} events.`;
+  const passed = result === 'ok' ? [summary] : [];
   const rules = violations.map(({ message, rule, step }) => ({
     at: step.at,
     node: step.state.id,

@@ -5,6 +5,8 @@ import { type RuleViolation, SafetyJudge } from '../safety.ts';
 import { judgeCommands } from './command-safety.ts';
 import { CompactedLogJudge } from './compacted-logs.ts';
 import type { EventTable } from './event-table.ts';
+import { Evidence } from './figure-2/evidence.ts';
+import { ruleNotes } from './figure-2/rule-notes.ts';
 import { Histories } from './histories.ts';
 import { settleLogStarts } from './log-starts.ts';
 import { LostState } from './lost-state.ts';
@@ -29,8 +31,9 @@ export interface Verdict {
   /** `unchecked` if no rule could be checked. */
   readonly result: 'ok' | 'violation' | 'unchecked';
   readonly violations: readonly Violation[];
-  /** Sentences that say what was guessed, dropped or not checked, and why. */
+  /** Sentences that name the broken rules of figure 2, and say what was guessed, dropped or not checked, and why. */
   readonly notes: readonly string[];
+  readonly hasRuleNotes: boolean;
   /** Most traces have no commands, so their absence is not among the notes. */
   readonly hasComparedCommands: boolean;
 }
@@ -48,6 +51,7 @@ export function verdictOn({ table, clocks }: ForeignTrace, voters?: readonly str
       result: 'unchecked',
       violations: [],
       notes: [reason, ...table.notes.sentences()],
+      hasRuleNotes: false,
       hasComparedCommands: false,
     };
   };
@@ -65,9 +69,18 @@ export function verdictOn({ table, clocks }: ForeignTrace, voters?: readonly str
   if (violations.length === 0 && !histories.hasTerm) return unchecked(withoutTerms);
   if (violations.length > 0 && table.doubts.has('processes')) return unchecked(withoutProcesses);
   const gaps = [...(logDoubt === null ? unknownStarts(table, histories) : [logDoubt]), ...missingFields(histories)];
-  const notes = [...gaps, ...suspicions, ...(commands?.notes ?? []), ...table.notes.sentences()];
+  const isAttributed = clocks !== null && !table.doubts.has('processes');
+  const evidence = isAttributed ? new Evidence(table, clocks, histories, logDoubt === null) : null;
+  const ofRules = evidence === null ? [] : ruleNotes(table, evidence, voters);
+  const notes = [...ofRules, ...gaps, ...suspicions, ...(commands?.notes ?? []), ...table.notes.sentences()];
   const result = violations.length === 0 ? 'ok' : 'violation';
-  return { result, violations, notes, hasComparedCommands: commands?.hasCompared ?? false };
+  return {
+    result,
+    violations,
+    notes,
+    hasRuleNotes: ofRules.length > 0,
+    hasComparedCommands: commands?.hasCompared ?? false,
+  };
 }
 
 /** Indexes the trace, after deciding where its logs start if it leaves that open. */
