@@ -47,6 +47,17 @@ test('a trace opens at its first violation, and its servers show their numbers',
   await expect(page.locator('[data-member="server2"]').getByText('s2', { exact: true })).toBeVisible();
 });
 
+test('a broken rule of figure 2 links its lesson @long', async ({ browserContext, demo }) => {
+  const page = await browserContext.newPage();
+  await page.goto(`${demo}lab/#check`);
+  const state = { term: 1, commit: 3, log: [], first: 1 };
+  await choose(page, JSON.stringify({ process: 'a', event: 'commits', clock: { a: 1 }, ...state }));
+  const banner = page.getByRole('status').filter({ hasText: 'do not follow figure 2' });
+  await banner.getByText('notes on broken rules').click();
+  await expect(banner.getByText('a commits index 3, but its log is empty')).toBeVisible();
+  await expect(banner.getByRole('link', { name: 'Lesson: Figure 2' })).toHaveAttribute('href', /figure-2&step=2$/);
+});
+
 test('the checker explains an unreadable file and an unchecked trace, ends a lesson, and passes axe @long', async ({
   browserContext,
   demo,

@@ -97,7 +97,8 @@ export function TraceCheck({ player, input, onOpen, onProblem }: TraceCheckProps
           </header>
           <p>
             Replay a run of your implementation, in any language, and see the first line that violates a safety rule of
-            the Raft paper. Your files stay in this browser.
+            the Raft paper. Notes name the other rules of its figure 2 that the run breaks. Your files stay in this
+            browser.
           </p>
           <div className="trace-sources">
             <section className="trace-drop">

@@ -5,7 +5,7 @@
 import { type ReactElement, type RefObject, useEffect } from 'react';
 import { Button } from 'react-aria-components';
 import { LessonLink } from '../lessons/lesson-link.tsx';
-import { ruleStatedAs } from '../lessons/taught-rules.ts';
+import { ruleStatedAs, splitNote } from '../lessons/taught-rules.ts';
 import { CopyLink } from './copy-link.tsx';
 import type { Player } from './player.ts';
 import { linkTo } from './trace-link.ts';
@@ -69,7 +69,7 @@ export function BrokenRule({ player }: { readonly player: Player }): ReactElemen
     <div role="alert" className="violation">
       <strong>Violation at {(at / 1000).toFixed(1)} s:</strong> {message}.{' '}
       <span className="trace-rule">Rule: {rule}.</span> <LessonLink place={ruleStatedAs(rule)} />{' '}
-      <Notes notes={remarks} />
+      <Notes notes={remarks} isSecondary />
       <div className="trace-actions">
         <Button
           onPress={() => {
@@ -85,15 +85,39 @@ export function BrokenRule({ player }: { readonly player: Player }): ReactElemen
   );
 }
 
+function Note({ note }: { readonly note: string }): ReactElement {
+  const { text, place } = splitNote(note);
+  return (
+    <span>
+      {text} <LessonLink place={place} />
+    </span>
+  );
+}
+
+interface NotesProps {
+  readonly notes: readonly string[];
+  /** Whether the banner already shows a violation, with a rule and a lesson of its own. */
+  readonly isSecondary?: boolean;
+}
+
 /** Several notes are folded, because the banner takes its room from the ring. */
-function Notes({ notes }: { readonly notes: readonly string[] }): ReactElement {
-  if (notes.length <= 1) return <span>{notes[0]}</span>;
+function Notes({ notes, isSecondary = false }: NotesProps): ReactElement {
+  const rules = notes.filter((note) => splitNote(note).place !== undefined).length;
+  if (notes.length <= 1 && !(isSecondary && rules > 0)) return <Note note={notes[0] ?? ''} />;
+  const topics = [
+    ...(rules > 0 ? ['broken rules of figure 2'] : []),
+    ...(rules < notes.length ? ['what was guessed or not checked'] : []),
+  ];
   return (
     <details className="trace-notes">
-      <summary>{notes.length} notes on what was guessed or not checked</summary>
+      <summary>
+        {notes.length === 1 ? '1 note' : `${notes.length} notes`} on {topics.join(', and on ')}
+      </summary>
       <ul>
         {notes.map((note) => (
-          <li key={note}>{note}</li>
+          <li key={note}>
+            <Note note={note} />
+          </li>
         ))}
       </ul>
     </details>

@@ -34,5 +34,12 @@ export const taughtRules: readonly TaughtRule[] = [
 export const ruleStatedAs = (statement: string): TaughtRule | undefined =>
   taughtRules.find(({ words }) => statement.includes(words));
 
+/** Separates a checker's note from the address of its lesson, which only a note on a broken rule has. */
+export function splitNote(note: string): { readonly text: string; readonly place: CoursePlace | undefined } {
+  const address = / Lesson: lab\/#lesson=([\w-]+)&step=(\d+)(?=\u2069?$)/;
+  const [, lesson, step] = address.exec(note) ?? [];
+  return { text: note.replace(address, ''), place: lesson === undefined ? undefined : { lesson, step: Number(step) } };
+}
+
 export const ruleOfInvariant = (name: string | undefined): TaughtRule | undefined =>
   name === undefined ? undefined : taughtRules.find(({ invariant }) => invariant === name);

@@ -5,8 +5,9 @@ import { course, lessons } from '../../demo/lessons/all.ts';
 import { election } from '../../demo/lessons/first-lessons.ts';
 import { figure7 } from '../../demo/lessons/paper-figures.ts';
 import { sourceAddress } from '../../demo/lessons/source-address.ts';
-import { ruleStatedAs, taughtRules } from '../../demo/lessons/taught-rules.ts';
+import { ruleStatedAs, splitNote, taughtRules } from '../../demo/lessons/taught-rules.ts';
 import { tasks } from '../../demo/tasks/all.ts';
+import { notedRules } from '../../toolkit/trace/formats/figure-2/noted-rules.ts';
 import { rules } from '../../toolkit/trace/rules.ts';
 import { leadersIn } from './lesson-facts.ts';
 import { play } from './played-lesson.ts';
@@ -41,6 +42,14 @@ test.each(Object.keys(rules) as (keyof typeof rules)[])(
     expect(step?.ask?.because).toContain(statements[name]);
   },
 );
+
+test.each(Object.entries(notedRules))('a note on %s leads to a step of a lesson', (_, { lesson, step }) => {
+  expect(lessons.find(({ id }) => id === lesson)?.steps[step - 1]).toBeDefined();
+  expect(splitNote(`\u2068Text. Lesson: lab/#lesson=${lesson}&step=${step}\u2069`)).toEqual({
+    text: '\u2068Text.\u2069',
+    place: { lesson, step },
+  });
+});
 
 test('the last step of the election lesson ends with two leaders if the vote is not stored', () => {
   const steps = election.steps
