@@ -153,6 +153,15 @@ test.each<[string, Event[]]>([
   ['a Pre-Vote round as a candidate', [['b', { role: 'candidate' }], ...roundTrip('b', 'd'), ...bLeads]],
   ['ignored requests for votes', [stands('d', 2), ['a', {}, 'd'], ...roundTrip('a', 'd')]],
   ['ignored responses', [...bLeads, ['a', {}], ...roundTrip('a', 'b'), ...roundTrip('a', 'b')]],
+  ['a repeated vote in the next term', [stands('a', 2), ['b', { term: 2 }, 'a']]],
+  [
+    'committed entries from an old leader',
+    [...committed, stands('c', 2), ['d', inTerm2, 'c'], ['d', { log, commit: 2 }, 'a']],
+  ],
+  [
+    'a receipt that is logged before it is handled',
+    [...bLeads, ['a', {}, 'b'], ['b', {}, 'a'], ['a', {}], ['a', inTerm2]],
+  ],
   ['messages that wait in a queue', [...bLeads, ['a', {}, 'b'], ['b', {}], ['a', {}, 'b'], ['a', inTerm2]]],
   [
     'an append that is logged after it was sent',
