@@ -3,6 +3,7 @@ import { emptyState } from '../core/initial-state.ts';
 import type { Index, PersistentState } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { cloneRules, type Openings, type Point } from '../identity/cloned-store.ts';
+import type { Generation } from '../identity/group-generation.ts';
 import type { GroupId, NodeId } from '../ids.ts';
 import { isLogOnly } from '../machine/log-command.ts';
 import type { MachineStore } from '../member/member-components.ts';
@@ -24,6 +25,8 @@ export interface StoredReplica {
   readonly isProvisional?: boolean;
   readonly storage: Storage;
   readonly persistent: PersistentState;
+  /** The generation for which the log was signed, if that is a side of a split which has yielded (M25). */
+  readonly yieldedSide?: Generation | undefined;
   /** The open database of a persistent machine. Defined only for the stored member. */
   readonly store?: MachineStore<unknown, never, unknown>;
   /** The incarnations of the member's store, including the current one. Empty for a secondary tab. */
@@ -142,7 +145,9 @@ export async function newSecondaryReplica(
   const storage = await secondaryTabStorage(committed, () => durability);
   const persistent = (await loadFrom(storage)) ?? emptyState([]);
   const own = { ...stored, member: newReplicaId(platform) };
-  return { record: own, isSecondary: true, storage, persistent, openings: [], refreshDurability };
+  const { isCopy, yielded, member } = stored;
+  const yieldedSide = !isEmpty && isCopy === true && yielded?.member === member ? yielded.generation : undefined;
+  return { record: own, isSecondary: true, storage, persistent, yieldedSide, openings: [], refreshDurability };
 }
 
 /**

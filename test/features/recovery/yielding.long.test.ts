@@ -1,0 +1,113 @@
+/** Yielding in a split gives nobody a permission back. `split.long.test.ts` covers the commands. */
+import { expect, test } from 'vitest';
+import { defineMachine } from '../../../src/machine/reducer.ts';
+import { splitInTwo, SplitWorld, type User } from './split-world.ts';
+
+const machine = defineMachine({
+  name: 'list',
+  initial: [] as string[],
+  may: 'editor',
+  apply: (state, command: string) => ({ state: [...state, command], result: state.length + 1 }),
+});
+
+const idOf = ({ group }: User) => group.me?.id ?? expect.fail();
+const recordOf = ({ disk, group }: User) => disk.groups.get(group.id) ?? expect.fail();
+
+/** Four owners have met, and left. Only the creator can still write. */
+async function owners() {
+  const world = new SplitWorld({ machine });
+  const { tabs } = world;
+  const ids: ReturnType<typeof idOf>[] = [];
+  const users = await world.meet(['eve', 'ann', 'ben'], async ([first = expect.fail(), ...others]) => {
+    ids.push(...others.map(idOf));
+    for (const id of ids) await tabs.outcome(first.group.users.setRole(id, 'owner'));
+    await tabs.until(() => others.every(({ group }) => group.me?.role === 'owner'), 'the roles');
+  });
+  const [creator = expect.fail(), eve = expect.fail(), ann = expect.fail(), ben = expect.fail()] = users;
+  return { world, tabs, creator, ann, ben, eve, evesId: ids[0] ?? expect.fail() };
+}
+
+/** Makes this user's side the one that yields, as a server on the other side would. Otherwise random ids decide. */
+async function outrank(user: User): Promise<void> {
+  const { group, rivals = [] } = recordOf(user);
+  await user.database.updateGroup(group, { rivals: rivals.map((rival) => ({ ...rival, isFixed: true })) });
+  await user.open();
+}
+
+test.each(['shorter', 'longer'])(
+  'P19 a side that started from the %s log repeats its removal after yielding',
+  async (log) => {
+    const { world, tabs, creator, ann, ben, evesId } = await owners();
+    await creator.open();
+    await ben.open();
+    for (let i = 0; i < 8; i++) await creator.write('without Ann');
+    if (log === 'longer') await tabs.outcome(creator.group.users.remove(evesId));
+    await world.converge([creator, ben]);
+    await tabs.outcome(ben.group.barrier());
+    ben.leave();
+    await tabs.pass(15_000);
+    creator.leave();
+    for (const user of [ann, ben]) await user.continueAlone();
+    const [yielding, survivor] = log === 'shorter' ? ([ann, ben] as const) : ([ben, ann] as const);
+    await world.confront(ann, ben);
+    await outrank(yielding);
+    await tabs.outcome(yielding.group.barrier());
+    if (log === 'shorter') await tabs.outcome(ann.group.users.remove(evesId));
+    // A removal that is still in the outbox would be sent again anyway.
+    await tabs.pass(5000);
+    const listed = () => survivor.group.users.list.map(({ id }) => id);
+    expect(listed()).toContain(evesId);
+
+    await yielding.yield();
+    await world.converge([ann, ben]);
+    await tabs.pass(5000);
+    expect(listed()).not.toContain(evesId);
+  },
+);
+
+test.each(['the survivor', 'a third side'])(
+  'P14 a browser that has yielded does not follow a demoted owner who recovers %s',
+  async (side) => {
+    const { world, tabs, ann, ben, eve, evesId } = await owners();
+    for (const user of [ann, ben]) await user.continueAlone();
+    const [survivor, other] = await world.confront(ann, ben);
+    const { generation } = recordOf(survivor);
+    await tabs.outcome(other.group.users.setRole(evesId, 'editor'));
+    await tabs.pass(5000);
+    await tabs.outcome(other.group.yieldToSurvivor());
+    other.leave();
+    if (side === 'the survivor') {
+      await eve.open();
+      await tabs.until(() => eve.group.status().stopped !== null, 'Eve to step down');
+      await eve.open();
+      await world.converge([survivor, eve]);
+      await tabs.pass(5000);
+      eve.leave();
+      await tabs.pass(15_000);
+    }
+    survivor.leave();
+    await eve.continueAlone();
+
+    const conflicts: string[] = [];
+    (await other.open()).on('conflict', ({ code }) => conflicts.push(code));
+    await eve.open();
+    await tabs.pass(10_000);
+    expect(recordOf(other).generation).toEqual(generation);
+    expect([other.group.state.join(), other.group.split]).toEqual([`shared,${other.name}`, null]);
+    expect(conflicts).toContain('RECOVERED_TWICE');
+  },
+);
+
+test('M24 a read-only browser of the surviving side asks nobody to yield', async () => {
+  const { world, tabs, survivor, other } = await splitInTwo();
+  await other.database.updateGroup(other.group.id, { rivals: [] });
+  other.leave();
+  const reader = await world.user('reader');
+  reader.link = survivor.group.readOnlyInvite;
+  await reader.open();
+  await world.converge([survivor, reader]);
+  survivor.leave();
+  await other.open();
+  await tabs.pass(10_000);
+  expect(other.group.split).toBeNull();
+});
