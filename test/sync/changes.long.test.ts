@@ -1,6 +1,9 @@
 /** What becomes of a submitted change: immediate refusals, later failures, retries and results. */
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { RaftError } from '../../src/errors.ts';
+import { lossesInMemory } from '../../src/host/signing-out.ts';
+import { createPageContext } from '../../src/sync/create-context.ts';
+import { ReloadGuard } from '../../src/sync/reload-guard.ts';
 import type { SubmitOptions } from '../../src/sync/types.ts';
 import { firstRules, listed, noticesOf, press, type TabOptions, type TrackedTab, TrackedTabs } from './tracked-tabs.ts';
 
@@ -302,5 +305,36 @@ test('a sentence of `onResult` is shown once, survives a reload, and does not co
   await world.untilSaved(tab);
   expect(noticesOf(tab, 'result')).toMatchObject([{ text: 'Ann is number 2' }]);
   await world.time.outcome(press(noticesOf(tab, 'result')[0], 'OK'));
+  expect(await world.storedRows()).toEqual([]);
+});
+
+test('a change that only the memory has holds back a reload and a sign-out', async () => {
+  world.database.beforeCommit = refuseWrite;
+  const tab = await withRefusal({ outbox: false });
+  const guard = new ReloadGuard(
+    createPageContext(() => ({}), tab.page, vi.fn()),
+    null,
+  );
+  const atRisk = () => [
+    guard.wouldLoseInput(),
+    lossesInMemory(tab.host, { group: tab.group.id, rooms: [], serverKey: null })[0]?.code,
+  ];
+  expect(atRisk()).toEqual([true, 'UNSENT_COMMANDS']);
+  await pressFirst(tab, 'Discard');
+  expect(atRisk()).toEqual([false, undefined]);
+});
+
+test('a stored change stays listed if the disk refuses to discard it', async () => {
+  const tab = await withRefusal();
+  world.database.beforeCommit = refuseWrite;
+  expect(await pressFirst(tab, 'Discard')).toContain('out of storage space');
+  expect(listed(tab)).toHaveLength(1);
+});
+
+test('a removed user leaves no change on the disk that a readmission could send', async () => {
+  const tab = await world.open();
+  tab.sync.submit('Ann');
+  tab.host.close(new RaftError('REMOVED', 'removed'));
+  await world.time.pass(100);
   expect(await world.storedRows()).toEqual([]);
 });

@@ -1,5 +1,6 @@
 /** Drafts across crashes, tabs, refusals, erasures and storage that fails. */
 import { beforeEach, expect, test, vi } from 'vitest';
+import { RaftError } from '../../src/errors.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { textsOf } from '../../src/sync/texts.ts';
 import type { Draft } from '../../src/sync/types.ts';
@@ -152,4 +153,82 @@ test('an erasure deletes the earlier drafts from the disk, but leaves typed text
   expect(browser.storedDrafts()).toEqual(['Later']);
   expect([restoring, typing].map((tab) => title(tab).getSnapshot())).toEqual([undefined, 'Typed']);
   expect(noticesOf(restoring)).toMatchObject([{ text: textsOf({}).erased }]);
+});
+
+test('a draft stays stored if its command never reaches the disk', async () => {
+  const tab = await browser.open();
+  title(tab).type('Trip');
+  title(tab).save();
+  tab.group.control.replica().stop(new RaftError('STORAGE_LOST', 'the store is gone'));
+  await settle();
+  expect(browser.storedDrafts()).toEqual(['Trip']);
+});
+
+test.each(['save', 'submit'] as const)(
+  '`%s` does not let the stale state of a stopped group discard a draft',
+  async (call) => {
+    const tab = await browser.open();
+    title(tab).type('Trip');
+    await browser.tabs.outcome(tab.group.propose(['title', 'Trip']));
+    tab.group.close();
+    await settle();
+    title(tab)[call]();
+    expect(browser.storedDrafts()).toEqual(['Trip']);
+  },
+);
+
+test('the stale state of a halted group discards no draft, neither a restored nor a saved one', async () => {
+  const closed = await browser.open();
+  title(closed).type('Trip');
+  await browser.tabs.outcome(closed.group.propose(['title', 'Trip']));
+  const tab = await browser.open();
+  const { driver, applier } = tab.group.control.replica().member.components;
+  driver.react(() => applier.halt(new RaftError('UPGRADE_REQUIRED', 'newer rules')));
+  await settle();
+  expect(tab.group.status().member.halted).not.toBeNull();
+  closed.page.crash();
+  tab.page.emit({ kind: 'focus' });
+  await settle();
+  title(tab).save();
+  expect([title(tab).getSnapshot(), browser.storedDrafts()]).toEqual(['Trip', ['Trip']]);
+});
+
+test('a draft whose item was removed while its tab was closed is listed, although it has no command', async () => {
+  const closed = await browser.open();
+  title(closed).type('Half');
+  const tab = await browser.open(undefined, { drafts: { command: () => null, value: (field, state) => state[field] } });
+  closed.crash();
+  await browser.tabs.outcome(tab.group.propose(['title', null]));
+  tab.page.emit({ kind: 'focus' });
+  await settle();
+  expect(noticesOf(tab)).toMatchObject([{ kind: 'refused', quote: 'Half' }]);
+});
+
+test('a field that loses the focus because its item is removed lists its draft unsent', async () => {
+  const tab = await browser.open();
+  title(tab).type('Half');
+  void tab.group.propose(['title', null]);
+  title(tab).save();
+  await settle();
+  expect(tab.group.state).toEqual({});
+  expect(noticesOf(tab)).toMatchObject([{ kind: 'refused', quote: 'Half' }]);
+});
+
+test("text that was typed back to what it was does not overwrite another user's change", async () => {
+  const tab = await browser.open();
+  for (const text of ['Half', '']) title(tab).type(text);
+  await browser.tabs.outcome(tab.group.propose(['title', 'Other']));
+  title(tab).save();
+  await settle();
+  expect(tab.group.state).toEqual({ title: 'Other' });
+});
+
+test('a sign-out leaves no draft to the next user, even if the typing continues', async () => {
+  const tab = await browser.open();
+  title(tab).type('Secret');
+  tab.group.control.replica().stop(new RaftError('SIGNED_OUT', 'signed out'));
+  await settle();
+  expect(title(tab).getSnapshot()).toBeUndefined();
+  title(tab).type('More');
+  expect(browser.storedDrafts()).toEqual([]);
 });

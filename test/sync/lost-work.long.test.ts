@@ -1,5 +1,6 @@
 /** The offer of the changes that a recovery has dropped, and when their copy may be deleted. */
 import { expect, test, vi } from 'vitest';
+import { RaftError } from '../../src/errors.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import type { SyncOptions } from '../../src/sync/types.ts';
 import { SplitWorld, type User, type WorldOptions } from '../features/recovery/split-world.ts';
@@ -202,4 +203,61 @@ test('does not say saved while a replaced log awaits its comparison', async () =
   expect(view.states).not.toContain('saved');
   groups.delete(copy);
   await view.shows('All changes are saved');
+});
+
+test('a copy stays if a ticked change has been replaced since the user saw it', async () => {
+  const { tabs, ann, visit, copies } = await dropped((user) => user.write('other'));
+  const view = await visit({
+    lostChanges: (state) =>
+      ['last', state.includes('moved') ? 'moved other' : 'other'].map((command) => ({
+        command,
+        label: command,
+        isDoubtful: false,
+      })),
+  });
+  await view.shows(add);
+  const ticked = view.choices.map(({ id }) => id);
+  const action = view.sync.getSnapshot().notices.find(({ kind }) => kind === 'lost')?.actions[0] ?? expect.fail();
+  await ann.write('moved');
+  await tabs.pass(1000);
+  await tabs.outcome(action.run(ticked));
+  expect([await copies(), view.choices]).toMatchObject([1, [{ label: 'moved other' }]]);
+});
+
+test('a copy stays while `lostChanges` finds something in it, whatever `retry` says', async () => {
+  const { visit, copies } = await dropped();
+  const view = await visit({ lostChanges, retry: () => null });
+  await view.shows(add);
+  expect(await copies()).toBe(1);
+});
+
+test('a copy stays if the disk has no room for its change', async () => {
+  const { creator, visit, copies } = await dropped(undefined, { Database: KeptDatabase });
+  const view = await visit();
+  await view.shows(add);
+  // Only the small tombstone still fits.
+  let hasFailed = false;
+  const database = creator.database instanceof KeptDatabase ? creator.database : expect.fail();
+  database.beforeCommit = (writes) => {
+    if (hasFailed && writes.every((write) => 'take' in write)) return;
+    hasFailed = true;
+    throw new RaftError('QUOTA_EXCEEDED', 'the disk is full');
+  };
+  expect(await view.press(add, 'last')).toBeTypeOf('string');
+  expect([await copies(), view.choices]).toMatchObject([1, [{ label: 'last' }]]);
+});
+
+test('a copy outlasts an added change that is refused later, and kept only in memory', async () => {
+  const { tabs, ann, creator, visit, copies } = await dropped(undefined, { options: { outbox: false } });
+  await (await visit()).shows(add);
+  creator.leave();
+  await tabs.pass(15_000);
+  await ann.write('no last');
+  ann.leave();
+  const view = await visit();
+  await view.shows(add);
+  await view.press(add, 'last');
+  await ann.open();
+  await view.shows('Not saved: Not wanted.');
+  expect(await copies()).toBe(1);
 });

@@ -183,3 +183,11 @@ test.each(['list', 'read', 'readRaw', 'clear'] as const)('`%s` refuses bad calls
   const without = await openNotes({ history: false });
   await expect(without.a.group.history[call]({ at: 1 })).rejects.toMatchObject({ code: 'NOT_SUPPORTED' });
 });
+
+test('K21 lists no state from before an erasure, even before its deletion', async () => {
+  const { a } = await openNotes();
+  await keep(a, 'secret');
+  // Only a backend can erase.
+  vi.spyOn(a.group.control.replica().member.components.machine, 'erasedAt', 'get').mockReturnValue(9);
+  expect(await a.group.history.list()).toEqual([]);
+});
