@@ -173,3 +173,43 @@ test('sends nothing for a group that awaits its restore, and answers a storage f
   vi.spyOn(worker.core.deps.database, 'group').mockRejectedValueOnce(new RaftError('STORAGE_FAILED', 'no disk'));
   expect((await worker.request(id)).status).toBe(503);
 });
+
+/** A Worker that awaits its restore, and has a copy without the last command of the backup. */
+async function withOlderCopy() {
+  const database = await openDatabase();
+  const id = await addGroup(database);
+  const record = (await database.group(id)) ?? expect.unreachable();
+  const { state } = (await readStore(database, record)) ?? expect.unreachable();
+  await withHost(database, async (host) => (await host.open(list, record)).propose('two'));
+  const worker = await start(database);
+  const { manifest, store } = await unpackGroup(await (await worker.request(id)).blob());
+  await storeNewMember(database, record, state);
+  await worker.core.deps.index.update(id, { restore: 'awaited' });
+  const files = { manifest: { ...manifest, stores: ['first'] }, store };
+  return { id, database, worker, files, groups: [[id, files.manifest]] as const };
+}
+
+test('an awaited backup replaces an older copy, and is not skipped once it is awaited again', async () => {
+  const { id, worker, files, groups } = await withOlderCopy();
+  expect(await worker.send(id, files)).toEqual({ outcome: 'restored', missing: [] });
+  await worker.core.deps.index.update(id, { restore: 'awaited' });
+  expect(await worker.plan({ groups })).toMatchObject({ imported: [] });
+});
+
+test('a backup whose commands a later recovery lacks is reported, and not skipped by the next restore', async () => {
+  const { id, database, worker, files, groups } = await withOlderCopy();
+  await database.updateGroup(id, { generation: [{ id: groupId('a'), index: 1, term: 1 }] });
+  expect(await worker.send(id, files)).toEqual({ outcome: 'restored', missing: [expect.any(String)] });
+  expect(await worker.plan({ groups })).toMatchObject({ imported: [] });
+});
+
+test('M24 a copy from the other side of a split that the Worker never hosted does not end the restore', async () => {
+  const { id, files, groups, source, worker } = await backedUp();
+  await worker.plan({ groups });
+  await worker.send(id, files);
+  const side = (letter: string) => ({ generation: [{ id: groupId(letter), index: 1, term: 1 }] });
+  await worker.core.deps.database.updateGroup(id, side('a'));
+  await source.core.deps.database.updateGroup(id, side('b'));
+  const ofOtherSide = await unpackGroup(await (await source.request(id)).blob());
+  expect(await worker.send(id, ofOtherSide)).toMatchObject({ outcome: 'restored' });
+});

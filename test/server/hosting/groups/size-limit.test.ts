@@ -10,7 +10,7 @@ import { addGroup, ManualClock, openCore, openDatabase, openIndex } from '../fix
 const maxGroupBytes = 1000;
 
 /** @param leader with `page`, the server's member sees the report of a leading page */
-async function load(logBytes: number, entry: EntryChange = {}, clock = new ManualClock(), leader?: 'page') {
+async function loadGroup(logBytes: number, entry: EntryChange = {}, clock = new ManualClock(), leader?: 'page') {
   const database = await openDatabase();
   const group = await addGroup(database, 'x'.repeat(logBytes));
   await (await openIndex(database)).update(group, entry);
@@ -23,8 +23,10 @@ async function load(logBytes: number, entry: EntryChange = {}, clock = new Manua
     vi.spyOn(peers, 'reportOf').mockReturnValue({ role: 'leader', commit: 10 } as never);
     hosted.size.review(noUsage);
   }
-  return hosted.size;
+  return hosted;
 }
+
+const load = async (...given: Parameters<typeof loadGroup>) => (await loadGroup(...given)).size;
 
 const entries = (count: number): MemberMessage =>
   ({ kind: 'AppendEntries', entries: Array.from({ length: count }) }) as unknown as MemberMessage;
@@ -99,6 +101,26 @@ test.each([
 ])('K13 a log above the limit is judged by a fresh snapshot: %i bytes is "%s"', async (bytes, verdict) => {
   const size = await load(2000, {}, undefined, 'page');
   size.acceptMessage(offer(bytes));
+  size.review(noUsage);
+  expect(size.verdict.kind).toBe(verdict);
+});
+
+test.each([
+  ['isArriving', 'fits'],
+  ['isHeldBack', 'fits'],
+  ['entries', 'fits'],
+  ['empty messages', 'too-large'],
+] as const)('K13 a compaction outlasts its 30 s only while it advances: %s', async (progress, verdict) => {
+  const clock = new ManualClock();
+  const { group, size } = await loadGroup(2000, {}, clock, 'page');
+  const { snapshots, peerServices } = group.control.replica().member.components;
+  vi.spyOn(peerServices, 'snapshotSources').mockReturnValue(['page'] as never);
+  clock.elapsedMs = 30_000;
+  if (progress === 'isArriving' || progress === 'isHeldBack') {
+    vi.spyOn(snapshots.copies, progress, 'get').mockReturnValue(true);
+  } else {
+    size.acceptMessage(entries(progress === 'entries' ? 1 : 0));
+  }
   size.review(noUsage);
   expect(size.verdict.kind).toBe(verdict);
 });

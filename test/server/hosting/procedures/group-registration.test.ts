@@ -1,10 +1,10 @@
 /** Which groups a server agrees to host: `--max-groups`, `--max-group-mb`, and groups that it has lost. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { newInviteKey, noInviteKey } from '../../../../src/features/access-control/keys/invite-key.ts';
 import { randomBytes } from '../../../../src/identity/crypto.ts';
 import { deriveTopic, fullAccess } from '../../../../src/identity/derived-keys.ts';
 import type { DecodedInvite } from '../../../../src/identity/invite.ts';
-import type { EntryChange } from '../../../../src/server/hosting/catalog/group-index.ts';
+import { backendOwner, type EntryChange } from '../../../../src/server/hosting/catalog/group-index.ts';
 import { describeEvent, problemLog } from '../../../../src/server/namespaces/problem-log.ts';
 import { addGroup, groupId, inviteOf, openCore, openDatabase, openIndex, polling, startDate } from '../fixture.ts';
 
@@ -131,4 +131,72 @@ test('hosts an imported group as soon as it has a quorum', async () => {
   await expect.poll(() => core.groups[0]?.status().quorum.reached, polling).toBe(true);
   await core.deps.index.update(group, { restore: 'imported' });
   expect(await core.keep(invite, null)).toBeNull();
+});
+
+test.each(['stored', 'awaited', 'new'])('a failed load frees the id only of a new group: %s', async (state) => {
+  const database = await openDatabase();
+  const invite = state === 'stored' ? await inviteOf(database, await addGroup(database)) : inviteTo('A');
+  const core = await openCore(database);
+  const { index, host } = core.deps;
+  if (state === 'awaited') await index.add(invite, { restore: state });
+  vi.spyOn(host, 'join').mockRejectedValue(new Error('no disk'));
+  expect(await core.keep(invite, null)).toMatchObject({ code: 'full' });
+  expect((await index.entry(invite.group)) === null).toBe(state === 'new');
+});
+
+test('does not claim to host a group that is deleted during its registration', async () => {
+  const core = await openCore(await openDatabase());
+  const { index, groups } = core.deps;
+  const load = groups.load.bind(groups);
+  vi.spyOn(groups, 'load').mockImplementationOnce(async (id, invite) => {
+    const hosted = await load(id, invite);
+    await index.tombstones.add(id, []);
+    return hosted;
+  });
+  expect(await core.keep(inviteTo('A'), null)).toMatchObject({ code: 'deleted' });
+});
+
+test('O2 takes back only the group that has expired last, because earlier ones have outdated permissions', async () => {
+  const core = await openCore(await openDatabase());
+  const { index } = core.deps;
+  for (const id of [groupId('A'), groupId('B')]) await index.former.add(id, await deriveTopic(id, access));
+  expect(await core.keep(inviteTo('A'), null)).toMatchObject({ code: 'one-group' });
+  await core.keep(inviteTo('B'), null);
+  expect(index.backendGroups).toEqual([groupId('B')]);
+});
+
+test.each(['created', 'expired'])('O2 takes no group back if a successor is %s meanwhile', async (event) => {
+  const core = await openCore(await openDatabase());
+  const { index } = core.deps;
+  await index.former.add(groupId('A'), null);
+  const addIf = index.addIf.bind(index);
+  vi.spyOn(index, 'addIf').mockImplementationOnce(async (...given) => {
+    await (event === 'created'
+      ? index.add(inviteTo('B'), { owner: backendOwner })
+      : index.former.add(groupId('B'), null));
+    return addIf(...given);
+  });
+  expect(await core.keep(inviteTo('A'), null)).toMatchObject({ code: 'recovering' });
+  expect(await index.entry(groupId('A'))).toBeNull();
+});
+
+test('a new invite does not interrupt a server that has the data', async () => {
+  const database = await openDatabase();
+  const invite = await inviteOf(database, await addGroup(database));
+  const core = await openCore(database);
+  const hosted = await core.deps.groups.load(invite.group);
+  await core.keep({ ...invite, key: newInviteKey(randomBytes) }, null);
+  expect(hosted?.group.status().stopped).toBeNull();
+});
+
+test('a server that was removed rejoins as a new member', async () => {
+  const database = await openDatabase();
+  const core = await openCore(database);
+  const join = async () => {
+    await core.keep({ ...inviteTo('A'), key: newInviteKey(randomBytes) }, null);
+    return (await database.group(groupId('A'))) ?? expect.unreachable();
+  };
+  const { group, member, keys = expect.unreachable() } = await join();
+  await database.updateGroup(group, { keys: { ...keys, isOut: true } });
+  expect((await join()).member).not.toBe(member);
 });

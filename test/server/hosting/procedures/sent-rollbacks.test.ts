@@ -61,3 +61,10 @@ test('a closing server does not wait for the end of a pause', async () => {
   await core.close();
   expect(core.deps.groups.isAnyLocked).toBe(false);
 });
+
+test('a request that arrives twice at once is reported as done both times, so that no third one follows', async () => {
+  const { core, group, request } = await prepared();
+  const results = await Promise.all([request, request].map((each) => core.rollbacks.rollBack(group, each)));
+  expect(results).toMatchObject([{ outcome: 'rolled-back' }, { outcome: 'rolled-back' }]);
+  expect((await core.deps.database.group(group))?.generation).toHaveLength(1);
+});
