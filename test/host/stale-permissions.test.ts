@@ -53,3 +53,11 @@ test('C29 a stranger gets neither the start of access control nor a snapshot bef
   expect(receivers('CommittedEntries', false, false, startOfRoles)).toEqual(members);
   expect(receivers('CommittedSnapshot', false, false)).toEqual(members);
 });
+
+test.each(['LogPart', 'SnapshotCopy'] as const)(
+  'C29 a %s waits for unapplied changes of the permissions too',
+  (kind) => {
+    expect(receivers(kind, false, false, startOfRoles)).toEqual(members);
+    expect(receivers(kind, true, true, change)).toEqual(['ownTab']);
+  },
+);

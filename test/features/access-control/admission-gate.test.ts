@@ -615,3 +615,30 @@ test('a browser with a log that has never admitted it answers a denial with its 
   expect(await inside.door.check(links, await door.createToken())).toBeNull();
   expect(table.authorOf(guest.id)?.role).toBe('editor');
 });
+
+test('P44 a browser whose log has removed it does not answer a denial with its old invite', async () => {
+  const { inside } = withOwner();
+  const outside = side(guest, await withRemovedGuest(), { hasPeople: true, invite: () => inviteKeys(group, key) });
+  const denial = (await requestAdmission(outside, inside)) ?? expect.fail();
+  expect(await outside.door.retriesAfter(denial)).toBe(false);
+  expect(await requestAdmission(outside, inside)).not.toBeNull();
+});
+
+test.each(['the one that admitted it', 'another known one', 'a new one'])(
+  'P44 a demoted member offers a signed recovery only a new invite: %s',
+  async (which) => {
+    const { earlier, denial } = await admittedBeforeRecovery();
+    const { member, table } = earlier;
+    await member.act({ kind: 'role', user: guest.id as string as PersonId, role: 'reader' });
+    const keys = await inviteKeys(group, which === 'the one that admitted it' ? key : newInviteKey(randomBytes));
+    const id = toBase64Url(keys.publicKey) as InviteId;
+    if (which === 'another known one') table.invitesById.set(id, { ...terms, id, by: null, endedBy: null });
+    else table.invitesById.delete(id);
+    const { door } = side(guest, member, { hasPeople: true, invite: () => Promise.resolve(keys) });
+    const fields = readToken(denial.pass) ?? expect.fail();
+    const retriesAfter = (total: number, unsigned: number): Promise<boolean> =>
+      door.retriesAfter({ ...denial, pass: writeToken({ ...fields, recoveries: { total, unsigned } }) });
+    expect([await retriesAfter(0, 0), await retriesAfter(1, 1)]).toEqual([false, false]);
+    expect(await retriesAfter(1, 0)).toBe(which === 'a new one');
+  },
+);

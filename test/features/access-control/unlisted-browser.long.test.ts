@@ -245,3 +245,16 @@ test('P44 two tabs that open the new link at once send both outboxes, and keep o
     expect(await tabs.outcome(group.listCopies())).toMatchObject([{ commands: ['saved'] }]);
   }
 });
+
+test("P25 an invite gives its user neither the outbox nor the log of an account's store", async () => {
+  const { tabs, ann, ben, eve, leave, queue, stopped, rejoin } = await lateJoiner({});
+  await leave(eve, ann);
+  await ben.continueAlone();
+  await queue();
+  await ben.open();
+  await stopped();
+  await tabs.pass(1000);
+  await eve.database.updateGroup(eve.group.id, { account: 'another user' as never });
+  expect(await rejoin(ben)).toEqual(['shared', 'ben', 'back']);
+  expect(await eve.database.groups()).toHaveLength(1);
+});

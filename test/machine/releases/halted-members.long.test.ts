@@ -1,9 +1,11 @@
 /** Groups in which some tabs have missed an upgrade, through the public API and in virtual time. */
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { memberId } from '../../../src/ids.ts';
 import { trackSync } from '../../../src/sync/track-sync.ts';
 import type { GroupStatus } from '../../../src/group/status.ts';
 import { openCluster, type VirtualCluster, type VirtualMember } from '../../../toolkit/testing/index.ts';
 import { someOf } from '../../cases.ts';
+import { hostId } from '../../host/tabs.ts';
 import { fork, type ListMachine, plain, release } from './lists.ts';
 
 type Cluster = VirtualCluster<string[], string, string>;
@@ -315,4 +317,28 @@ describe('in one browser', () => {
     expect(old.group.state).toEqual(['1', '1:old']);
     await expect(old.propose('x')).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED', outcome: 'not-done' });
   });
+});
+
+test('C29 a halted member treats an editor who was demoted after the halt as a reader', async () => {
+  const { cluster, ann, bo, cy } = await afterUpgrade('editor');
+  const { links } = cy.group.control.replica().member.policy;
+  await cluster.wait(ann.group.users.setRole(bo.group.me?.id ?? expect.fail(), 'reader'));
+  await cluster.advance(5000);
+  const stranger = memberId(hostId(9), 'A'.repeat(11));
+  const ids = [ann.group.memberId, bo.group.memberId, stranger];
+  expect(ids.map((id) => links.accessOf(id))).toEqual(['full', 'read-only', undefined]);
+});
+
+test('C29 a halted leader changes the membership for nobody, because it cannot check the right to ask', async () => {
+  const { cluster, ann, bo, cy } = await afterUpgrade();
+  const { memberId: id } = bo.group;
+  await leave(cluster, bo, ann);
+  const { raft, peerServices } = cy.group.control.replica().member.components;
+  const { autopilot, membership } = peerServices;
+  const { configuration } = raft;
+  expect(membership.proposeAsLeader({ kind: 'remove', id }, null, id)).toBe('not-leader');
+  const stranger = memberId(hostId(9), 'A'.repeat(11));
+  autopilot.requestAdmission(stranger, 'learner');
+  await cluster.advance(3000);
+  expect([raft.role, raft.configuration]).toEqual(['leader', configuration]);
 });

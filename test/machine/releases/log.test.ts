@@ -499,3 +499,24 @@ describe('`defineMachine`', () => {
     ]);
   });
 });
+
+test('C22 an upgrade that skips a release without `migrate` still runs the later migrations', () => {
+  const unchanged = release('c', 1003, [], { previous: a });
+  const last = release('d', 1004, [unchanged]);
+  const { machine } = replay(last, write(root, 'x'), upgrade(last));
+  expect(machine.state).toEqual(['1', '1:x', '1>a', 'c>d']);
+});
+
+test('C21 only the snapshot of an unused group is taken as empty, whatever the version of its writer', () => {
+  const restoredBy = (code: AnyMachine, writer: AnyMachine, version: number, form: number): unknown => {
+    const instance = writer.create(writer.version);
+    instance.apply(writer.encode('x'), { version } as ApplyContext);
+    const restorer = code.restorer(version, form);
+    for (const section of instance.snapshot()) restorer.add(section);
+    return restorer.end().state;
+  };
+  const first = plain('01');
+  const adopted = release('a', 1001, [plain('02', { version: 2, previous: first })]);
+  expect(restoredBy(a, a, 1002, 1001)).toContain('a:x');
+  expect(restoredBy(adopted, first, 2, 1)).toContain('01:x');
+});

@@ -129,3 +129,27 @@ test("reads Wrangler's target from its arguments, and the site from its output",
   expect(siteOf('*.b.example/*', 'a.example (custom domain)')).toBe('https://a.example');
   expect(siteOf('schedule: 0 * * * *', 'Producer for jobs')).toBeUndefined();
 });
+
+test.each<Variables>([{ NETLIFY: 'true' }, { VERCEL: '1' }, { CF_PAGES: '1', CF_PAGES_BRANCH: 'master' }])(
+  'a build with only %j is checked as a deployment',
+  (env) => {
+    expect(buildKind(env)).toBe('production');
+  },
+);
+
+test('an empty folder is no release, and a list with other ids is no list', async () => {
+  const project = released();
+  project.write({ [`releases/${other}/.DS_Store`]: '' });
+  await expect(check(answer(200, newerList), {}, project)).rejects.toThrow('lacks');
+  await expect(check(answer(200, '{ "errors": ["busy"] }'))).rejects.toThrow('could not be read');
+});
+
+test('checks the configured site instead of an outdated record, and refuses a record without URLs', () => {
+  const project = released();
+  project.write({ 'flotilla-sites.json': '{ "default": "https://old.example" }' });
+  expect(liveSites(configOf(project, 'https://new.example'), {})).toEqual(['https://new.example']);
+  for (const record of ['["https://a.example"]', '{ "default": null }']) {
+    project.write({ 'flotilla-sites.json': record });
+    expect(() => liveSites(configOf(project), {})).toThrow('is invalid');
+  }
+});
