@@ -6,7 +6,8 @@ import { rollBackGroup } from '../../src/cli/backup/roll-back-group.ts';
 import { WorkerClient } from '../../src/cli/backup/worker-client.ts';
 import { readStore } from '../../src/server/hosting/recovery/store-replay.ts';
 import { storeNewMember } from '../../src/storage/new-member.ts';
-import { groupId } from '../server/hosting/fixture.ts';
+import { list } from '../host/tabs.ts';
+import { groupId, openCore, withHost } from '../server/hosting/fixture.ts';
 import { BackupSite } from './backup-site.ts';
 
 /** Returns the files of the first group whose names end like this. */
@@ -75,3 +76,25 @@ test('a rollback saves a concurrent command, and a repeated one drops newer comm
   expect(await rollBack(false)).toEqual([false, 1]);
   expect(await rollBack(true)).toEqual([true, 2]);
 });
+
+test.each(['its log', 'a snapshot'])(
+  'a group that the Worker has lost has not expired if %s has commands',
+  async (place) => {
+    const site = await BackupSite.start();
+    const [id] = site.ids;
+    const { database } = site.core.deps;
+    const record = (await database.group(id)) ?? expect.unreachable();
+    if (place === 'a snapshot') {
+      await site.core.close();
+      await withHost(database, async (host) => {
+        const group = await host.open(list, record, { snapshots: { trailingEntries: 0 } });
+        await group.barrier();
+        await group.snapshot();
+      });
+      site.core = await openCore(database);
+    }
+    await site.backUp();
+    await site.core.deps.index.remove(id);
+    expect((await site.backUp()).output).toContain(`${id}: the Worker lacks it`);
+  },
+);
