@@ -12,6 +12,7 @@ import { outboxStore, type SharedDatabase } from '../storage/cross-tab-database.
 import { newMemberId, storeNewMember } from '../storage/new-member.ts';
 import { retainSnapshots } from '../storage/snapshot-retention.ts';
 import { type Durability, loadFrom, type Storage } from '../storage/storage.ts';
+import { generationOfLog } from './log-generation.ts';
 import type { OpeningGroup } from './feature.ts';
 import { type Platform, randomOf, type SharedStores } from './platform.ts';
 import { secondaryTabStorage } from '../storage/memory-records.ts';
@@ -25,8 +26,8 @@ export interface StoredReplica {
   readonly isProvisional?: boolean;
   readonly storage: Storage;
   readonly persistent: PersistentState;
-  /** The generation for which the log was signed, if that is a side of a split which has yielded (M25). */
-  readonly yieldedSide?: Generation | undefined;
+  /** The generation for which the log was signed, if this host has left it by stepping down or yielding. */
+  readonly staleGeneration?: Generation | undefined;
   /** The open database of a persistent machine. Defined only for the stored member. */
   readonly store?: MachineStore<unknown, never, unknown>;
   /** The incarnations of the member's store, including the current one. Empty for a secondary tab. */
@@ -145,9 +146,10 @@ export async function newSecondaryReplica(
   const storage = await secondaryTabStorage(committed, () => durability);
   const persistent = (await loadFrom(storage)) ?? emptyState([]);
   const own = { ...stored, member: newReplicaId(platform) };
-  const { isCopy, yielded, member } = stored;
-  const yieldedSide = !isEmpty && isCopy === true && yielded?.member === member ? yielded.generation : undefined;
-  return { record: own, isSecondary: true, storage, persistent, yieldedSide, openings: [], refreshDurability };
+  const { isCopy, staleLog, member } = stored;
+  const staleGeneration =
+    !isEmpty && isCopy === true && staleLog?.member === member ? generationOfLog(stored) : undefined;
+  return { record: own, isSecondary: true, storage, persistent, staleGeneration, openings: [], refreshDurability };
 }
 
 /**

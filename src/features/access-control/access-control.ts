@@ -175,14 +175,14 @@ export class AccessControl {
     if (hasMay && record.keys === undefined) void requestLateAdmission(this.#replica, reconnect);
   }
 
-  /** Returns the policy for a new `Member`. See `StoredReplica.yieldedSide`. */
-  forMember(yieldedSide?: Generation): MemberPolicy {
+  /** Returns the policy for a new `Member`. See `StoredReplica.staleGeneration`. */
+  forMember(staleGeneration?: Generation): MemberPolicy {
     const { record, credentials, generation, firstInvites, platform } = this.#init;
     return accessPolicy({
       table: new AccessTable(),
       keys: this.keys,
       group: signedGroup(record.group, record.generation),
-      generationAt: (index) => recoveryBefore(yieldedSide ?? generation(), index),
+      generationAt: (index) => recoveryBefore(staleGeneration ?? generation(), index),
       founding: credentials.kind === 'full' && !platform.isGuest ? () => firstInvites : null,
       missedTime: this.#calendar,
       isOwner: platform.isOwner,

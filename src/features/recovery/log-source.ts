@@ -12,8 +12,8 @@ import { noSnapshot } from '../../storage/new-member.ts';
 import type { LogPart, LogRequest } from '../../transport/messages.ts';
 import type { PeerLink } from '../../transport/transport.ts';
 import { encodeEntries, encodeOutline, endOf, outlineOf, partBytes } from './log-parts.ts';
+import { generationOfLog } from '../../host/log-generation.ts';
 import { relationOf } from '../../identity/group-generation.ts';
-import { generationOfLog } from './new-generation.ts';
 import { copyLogOf } from './running-log.ts';
 
 export class LogSource implements GroupFeature {

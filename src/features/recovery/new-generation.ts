@@ -8,6 +8,7 @@ import { bootstrapConfiguration, configurationIn } from '../../core/configuratio
 import { emptyState } from '../../core/initial-state.ts';
 import type { Entry, Index, PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
+import { generationOfLog, yieldedGeneration } from '../../host/log-generation.ts';
 import { newAccess } from '../../identity/derived-keys.ts';
 import {
   copiedFrom,
@@ -109,18 +110,6 @@ export function replaceMember(
   backup: Backup,
 ): Promise<void> {
   return replace(database, record, random, () => Promise.resolve(backup));
-}
-
-function yieldedGeneration({ member, yielded }: GroupRecord): Generation | undefined {
-  return yielded?.member === member ? yielded.generation : undefined;
-}
-
-/** Returns the generation in which the member's log was written, which for a stale store is not the record's. */
-export function generationOfLog(record: GroupRecord): Generation {
-  const { generation = [], member, staleLog } = record;
-  return (
-    yieldedGeneration(record) ?? (staleLog?.member === member ? generation.slice(0, staleLog.recoveries) : generation)
-  );
 }
 
 /** Returns the fields that move a record to another generation, while its store stays where it is. */

@@ -4,6 +4,7 @@
  * retained, and `compareRetainedLogs` later deletes it only if the group has all of its commands.
  */
 import { RaftError } from '../../errors.ts';
+import { generationOfLog } from '../../host/log-generation.ts';
 import { type Platform, randomOf } from '../../host/platform.ts';
 import type { GroupId } from '../../ids.ts';
 import { proposalIn } from '../../machine/command-ids.ts';
@@ -15,7 +16,7 @@ import type { PersistentState } from '../../core/types.ts';
 import { type GroupRecord, storeOf } from '../../storage/database.ts';
 import { recordBytes } from '../../storage/record-format.ts';
 import { loadFrom, resultOf, type Storage } from '../../storage/storage.ts';
-import { generationOfLog, replaceClonedMember } from './new-generation.ts';
+import { replaceClonedMember } from './new-generation.ts';
 import { addRetainedLog } from './retained-logs.ts';
 
 /** See `Features.replaceExcludedMember`. */

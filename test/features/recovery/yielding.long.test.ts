@@ -111,3 +111,17 @@ test('M24 a read-only browser of the surviving side asks nobody to yield', async
   await tabs.pass(10_000);
   expect(other.group.split).toBeNull();
 });
+
+test('P14 a browser that has stepped down still knows a demotion that the recovery has lost', async () => {
+  const { tabs, creator, ann, eve, evesId } = await owners();
+  for (const user of [ann, eve]) await user.continueAlone();
+  await tabs.outcome((await creator.open()).users.setRole(evesId, 'editor'));
+  await tabs.pass(5000);
+  await ann.open();
+  await tabs.until(() => creator.group.status().stopped !== null, 'the creator to step down');
+  ann.leave();
+  await creator.open();
+  await eve.open();
+  await tabs.pass(10_000);
+  expect([creator.group.state.join(), creator.group.split]).toEqual(['shared,last', null]);
+});
