@@ -206,7 +206,7 @@ test('does not say saved while a replaced log awaits its comparison', async () =
 });
 
 test('a copy stays if a ticked change has been replaced since the user saw it', async () => {
-  const { tabs, ann, visit, copies } = await dropped((user) => user.write('other'));
+  const { tabs, ann, visit, copies } = await dropped((user) => user.write('other'), { Database: KeptDatabase });
   const view = await visit({
     lostChanges: (state) =>
       ['last', state.includes('moved') ? 'moved other' : 'other'].map((command) => ({
@@ -259,5 +259,18 @@ test('a copy outlasts an added change that is refused later, and kept only in me
   await view.press(add, 'last');
   await ann.open();
   await view.shows('Not saved: Not wanted.');
+  expect(await copies()).toBe(1);
+});
+
+test('a copy whose lost commands are only in its snapshot is not taken as redundant', async () => {
+  const options = { snapshots: { trailingEntries: 0 } };
+  const { visit, copies } = await dropped(
+    async (user, { tabs }) => {
+      await user.write('other');
+      await tabs.outcome(user.group.snapshot());
+    },
+    { options },
+  );
+  await (await visit({ retry })).shows('cannot be listed');
   expect(await copies()).toBe(1);
 });
