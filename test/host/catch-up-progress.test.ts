@@ -1,4 +1,4 @@
-/** The end of a catch-up whose target is out of reach. `cause.long.test.ts` covers the ordinary ones in whole groups. */
+/** The end of a catch-up whose target is out of reach. `cause.long.test.ts` covers the ordinary ones. */
 import { expect, test } from 'vitest';
 import { CatchUpProgress } from '../../src/host/catch-up-progress.ts';
 import type { AdmittedLink } from '../../src/host/group-links.ts';
