@@ -44,7 +44,9 @@ function pageDownloads(graph: PluginContext): Modules[] {
  * downloads share. An export that few pages use, such as `developmentMode`, stays outside, where a bundler can drop it.
  */
 function upFront(graph: PluginContext): Modules {
-  const opening = withImports(graph, [at('src/browser/browser-host.ts'), at('src/host/public-api.ts')]);
+  // Every reducer needs `state-chunks.ts`. The history imports it too, which would make it a request of its own.
+  const roots = ['src/browser/browser-host.ts', 'src/host/public-api.ts', 'src/machine/state-chunks.ts'];
+  const opening = withImports(graph, roots.map(at));
   const isSmall = (id: string): boolean => (moduleOf(graph, id).code?.length ?? Infinity) < smallModuleLength;
   const addsLittle = (id: string): boolean =>
     [...withImports(graph, [id])].every((each) => opening.has(each) || isSmall(each));
