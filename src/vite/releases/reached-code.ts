@@ -2,7 +2,7 @@
  * Finds the code that can affect an export: what it refers to, and whatever may have a side effect when the modules
  * load. When in doubt, code counts as reached.
  *
- * Nothing here is stored. Both sides of a comparison are reduced anew, so the analysis can improve later.
+ * Nothing here is stored. Both sides of a comparison are reduced each time, so the analysis can improve later.
  */
 import { digestOf } from './digest.ts';
 import { type Binding, type External, Linker } from './linker.ts';
