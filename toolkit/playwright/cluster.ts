@@ -15,7 +15,7 @@ import {
 } from '../testing/cluster.ts';
 import type { LinkFaults } from '../testing/faulty-link.ts';
 import { Interruptions } from '../testing/interruptions.ts';
-import { PageErrors } from '../testing/page-errors.ts';
+import { PageErrors } from './page-errors.ts';
 import { timelineOf } from '../testing/timeline.ts';
 import { voterOptionValidators } from '../testing/voter-options.ts';
 import type { BrowserProfile } from './browser.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { PageErrors } from '../../../toolkit/testing/page-errors.ts';
+import { PageErrors } from '../../../toolkit/playwright/page-errors.ts';
 import { Timeline } from '../../../toolkit/testing/timeline.ts';
 
 test('counts every error of a page that throws in a loop, but bounds the output and the timeline', () => {
