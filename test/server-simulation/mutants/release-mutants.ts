@@ -21,7 +21,7 @@ const mutants: readonly Omit<ServerMutant, 'focus'>[] = [
     name: 'snapshot-release-ignored',
     bug: 'a snapshot is restored into the release that has its number',
     breaks: ['versions', 'durability'],
-    edits: [{ file: machine, right: 'this.head.ancestry.get(fingerprint)', wrong: 'this.resolve(version)' }],
+    edits: [{ file: machine, right: 'this.head.ancestry.get(fingerprint);', wrong: 'this.resolve(version);' }],
   },
   {
     name: 'upgrade-by-number',
