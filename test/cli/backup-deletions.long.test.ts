@@ -44,6 +44,21 @@ test('a backup replaces a damaged store of an idle group, and only renames that 
   expect([has(filesOf(site), 'the latest'), has(filesOf(site, '.damaged'), 'half a store')]).toEqual([true, true]);
 });
 
+test('a backup sets aside a damaged earlier store of an idle group whose newest store is intact', async () => {
+  const site = await BackupSite.start();
+  const [id] = site.ids;
+  await site.backUp();
+  const [earlier = expect.unreachable()] = filesOf(site);
+  await site.core.deps.database.updateGroup(id, { generation: [{ id: groupId('r'), index: 1, term: 1 }] });
+  await site.write(id, 'the latest');
+  await site.backUp();
+  expect(filesOf(site)).toHaveLength(2);
+  writeFileSync(earlier, 'half a store');
+  expect(await site.backUp()).toMatchObject({ status: 0 });
+  expect(filesOf(site, '.damaged')).toEqual([`${earlier}.damaged`]);
+  expect(has(filesOf(site), 'the latest')).toBe(true);
+});
+
 test('a group that is in use at each backup is saved each time', async () => {
   const site = await BackupSite.start();
   const [id] = site.ids;

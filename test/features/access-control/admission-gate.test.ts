@@ -616,6 +616,19 @@ test('a browser with a log that has never admitted it answers a denial with its 
   expect(table.authorOf(guest.id)?.role).toBe('editor');
 });
 
+test('P44 a browser with a log that has never admitted it leaves a standby invite to its next member', async () => {
+  const { table, member, inside } = withOwner();
+  const outside = side(guest, member, {
+    hasPeople: true,
+    hasStandbyInvite: true,
+    invite: () => inviteKeys(group, key),
+  });
+  const denial = (await requestAdmission(outside, inside)) ?? expect.fail();
+  expect(await outside.door.retriesAfter(denial)).toBe(false);
+  expect(await requestAdmission(outside, inside)).not.toBeNull();
+  expect(table.authorOf(guest.id)).toBeNull();
+});
+
 test('P44 a browser whose log has removed it does not answer a denial with its old invite', async () => {
   const { inside } = withOwner();
   const outside = side(guest, await withRemovedGuest(), { hasPeople: true, invite: () => inviteKeys(group, key) });

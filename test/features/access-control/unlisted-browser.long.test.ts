@@ -130,9 +130,10 @@ describe.each(['browser', 'process'] as const)('a %s', (platform) => {
     await stopped();
     await leave(eve, ann);
     await ben.continueAlone();
+    const { failure } = await queue();
     await ben.open();
-    await eve.open();
     await stopped();
+    expect(await tabs.outcome(failure)).toMatchObject({ code: 'REMOVED', outcome: 'not-done' });
     expect(await rejoin(ben)).toEqual(['shared', 'ben', 'back']);
     expect(await eve.lost()).toEqual(['saved']);
   });

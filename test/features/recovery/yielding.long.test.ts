@@ -1,4 +1,4 @@
-/** Yielding in a split gives nobody a permission back. `split.long.test.ts` covers the commands. */
+/** Changing sides is durable, and gives nobody a permission back. `split.long.test.ts` covers the copies. */
 import { expect, test } from 'vitest';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { splitInTwo, SplitWorld, type User } from './split-world.ts';
@@ -38,9 +38,12 @@ test.each(['shorter', 'longer'])(
   'P19 a side that started from the %s log repeats its removal after yielding',
   async (log) => {
     const { world, tabs, creator, ann, ben, evesId } = await owners();
-    await creator.open();
+    // Each reload starts a term, so Ben's log ends beyond Ann's removal in both index and term.
+    for (let i = 0; i < 8; i++) {
+      await creator.open();
+      await creator.write('without Ann');
+    }
     await ben.open();
-    for (let i = 0; i < 8; i++) await creator.write('without Ann');
     if (log === 'longer') await tabs.outcome(creator.group.users.remove(evesId));
     await world.converge([creator, ben]);
     await tabs.outcome(ben.group.barrier());
@@ -97,6 +100,28 @@ test.each(['the survivor', 'a third side'])(
     expect(conflicts).toContain('RECOVERED_TWICE');
   },
 );
+
+test('M25 the primary tab commits nothing more once a secondary tab has yielded', async () => {
+  const { tabs, survivor, other } = await splitInTwo();
+  survivor.leave();
+  const second = await other.openTab(1);
+  await tabs.outcome(second.barrier());
+  await tabs.outcome(second.yieldToSurvivor());
+  await expect(other.write('after the yield')).rejects.toMatchObject({ code: 'RECOVERED' });
+});
+
+test('M21 a newcomer stores the generation that it has adopted, and is still a member after a reload', async () => {
+  const world = new SplitWorld();
+  const [, ann = expect.fail()] = await world.meet(['ann']);
+  await ann.continueAlone();
+  const newcomer = await world.user('newcomer');
+  for (const user of [ann, newcomer]) await user.open();
+  await newcomer.write('joined');
+  expect(recordOf(newcomer).generation).toEqual(recordOf(ann).generation);
+  await newcomer.open();
+  await newcomer.write('reloaded');
+  expect(await world.converge([ann, newcomer])).toEqual(['shared', 'ann', 'joined', 'reloaded']);
+});
 
 test('M24 a read-only browser of the surviving side asks nobody to yield', async () => {
   const { world, tabs, survivor, other } = await splitInTwo();

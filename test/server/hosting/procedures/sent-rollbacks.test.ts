@@ -1,22 +1,29 @@
 /** What a server refuses to roll back. `worker-rollback.long.test.ts` has the crashes and the pages. */
 import { expect, test } from 'vitest';
+import { emptyState } from '../../../../src/core/initial-state.ts';
 import { fullAccess } from '../../../../src/identity/derived-keys.ts';
 import { type GroupId, memberId } from '../../../../src/ids.ts';
 import { markOfLog } from '../../../../src/server/hosting/backup/site-transfer.ts';
 import type { ServerDeps } from '../../../../src/server/hosting/groups/server-deps.ts';
 import { readStore } from '../../../../src/server/hosting/recovery/store-replay.ts';
+import { storeNewMember } from '../../../../src/storage/new-member.ts';
 import { addGroup, groupId, hourMs, ManualClock, openCore, openDatabase } from '../fixture.ts';
+
+async function blobOf(file: AsyncIterable<Uint8Array>): Promise<Blob> {
+  const chunks = [];
+  for await (const chunk of file) chunks.push(new Uint8Array(chunk));
+  return new Blob(chunks);
+}
 
 async function prepared() {
   const database = await openDatabase();
   const group = await addGroup(database);
   const record = (await database.group(group)) ?? expect.unreachable();
   const log = (await readStore(database, record)) ?? expect.unreachable();
-  const chunks = [];
-  for await (const chunk of database.export(group)) chunks.push(new Uint8Array(chunk));
+  const store = await blobOf(database.export(group));
   const clock = new ManualClock();
   const core = await openCore(database, {}, clock);
-  return { core, clock, group, request: { id: groupId('r'), saved: markOfLog(record, log), store: new Blob(chunks) } };
+  return { core, clock, group, request: { id: groupId('r'), saved: markOfLog(record, log), store } };
 }
 
 test('changes the time of the last use, so that the next backup saves an idle group', async () => {
@@ -52,6 +59,18 @@ test.each<[string, string, (deps: ServerDeps, group: GroupId) => Promise<unknown
   await expect(core.rollbacks.rollBack(group, request)).rejects.toThrow(reason);
   expect(await core.deps.database.group(group)).toEqual(before);
   await expect.poll(() => core.deps.groups.isAnyLocked).toBe(false);
+});
+
+test('refuses the file of a member that has not received the group yet, and keeps the log', async () => {
+  const { core, group, request } = await prepared();
+  const { database } = core.deps;
+  const record = (await database.group(group)) ?? expect.unreachable();
+  const newcomer = await openDatabase();
+  await storeNewMember(newcomer, { ...record, member: memberId(newcomer.host, 'I'.repeat(11)) }, emptyState([]));
+  const store = await blobOf(newcomer.export(group));
+  await expect(core.rollbacks.rollBack(group, { ...request, store })).rejects.toThrow('has no data');
+  expect(await database.group(group)).toEqual(record);
+  expect(markOfLog(record, (await readStore(database, record)) ?? expect.unreachable())).toBe(request.saved);
 });
 
 test('a closing server does not wait for the end of a pause', async () => {
