@@ -34,6 +34,7 @@ export type CommittedCommand<Command, Result> =
   /** A rejected command. `command` is null if it cannot be decoded. */
   | (Committed & { readonly kind: 'rejected'; readonly command: Command | null; readonly reason: string });
 
+/** @internal */
 export function describeCommand<Command, Result>(
   machine: Pick<MachineDefinition<unknown, Command, Result>, 'decode' | 'decodeResult' | 'pinningOf'>,
   { entry, time, version, proposer, author, isApplied, value, dueCommand }: AppliedCommand,

@@ -157,7 +157,10 @@ const linkFaults: ReadonlySet<ClusterFault> = new Set([
   'lossy links',
 ]);
 
-/** Returns a sentence that names the played faults that missed the group's server, or no sentence if none did. */
+/**
+ * Returns a sentence that names the played faults that missed the group's server, or no sentence if none did.
+ * @internal
+ */
 export function describeMissedFaults(
   cluster: Pick<RegisterCluster, 'hostingServer' | 'serverLinkFaults'>,
   played: readonly ClusterFault[],
