@@ -52,7 +52,7 @@ async function expectToUpdate(project: CreatedProject, lockFile: string, install
   expect(await project.run('npx', '--no', '--', 'flotilla', 'release')).toContain('is released as 1001-');
 }
 
-test('the starter installs from its own copy of the package, builds, and passes its tests', async () => {
+test('the starter installs from its own copy of the package, builds, and passes its tests @long', async () => {
   test.setTimeout(600_000);
   const project = await createProject();
   try {
