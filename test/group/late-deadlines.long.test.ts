@@ -1,4 +1,8 @@
-/** Why scheduled commands are late: a backlog, or a server's clock that is behind the group time. */
+/**
+ * Why scheduled commands are late: a backlog, or a server's clock that is behind the group time.
+ *
+ * @module-tag full
+ */
 import { assert, expect, onTestFinished, test, vi } from 'vitest';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import type { ServerLogEvent } from '../../src/server/namespaces/problem-log.ts';

@@ -1,4 +1,8 @@
-/** C18: without a server, the time for which a group was open survives reloads, takeovers and crashes. */
+/**
+ * C18: without a server, the time for which a group was open survives reloads, takeovers and crashes.
+ *
+ * @module-tag full
+ */
 import { assert, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
 import { type ApplyContext, defineMachine } from '../../src/index.ts';

@@ -1,4 +1,8 @@
-/** Invites, takeovers and the group's time, with wall clocks that are wrong and groups that are closed for long. */
+/**
+ * Invites, takeovers and the group's time, with wall clocks that are wrong and groups that are closed for long.
+ *
+ * @module-tag full
+ */
 import { describe, expect, test } from 'vitest';
 import { type Clock, scoped } from '../../../src/clock.ts';
 import type { Host, HostDeps } from '../../../src/host/host.ts';

@@ -1,4 +1,8 @@
-/** `group.setRoomName`, in virtual time. */
+/**
+ * `group.setRoomName`, in virtual time.
+ *
+ * @module-tag full
+ */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { RaftError } from '../../../src/errors.ts';
 import { resolveRoom } from '../../../src/features/rooms/resolve-room.ts';

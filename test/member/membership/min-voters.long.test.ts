@@ -1,4 +1,8 @@
-/** V9: meetings of browsers with `autopilot.minVoters`, through `flotilla/testing`. */
+/**
+ * V9: meetings of browsers with `autopilot.minVoters`, through `flotilla/testing`.
+ *
+ * @module-tag full
+ */
 import { assert, expect, onTestFinished, test } from 'vitest';
 import { defineMachine } from '../../../src/index.ts';
 import { openCluster, type VirtualClusterOptions } from '../../../toolkit/testing/index.ts';

@@ -1,4 +1,8 @@
-/** V13 to V15: phones, first-time visitors and guests, through `flotilla/testing`. */
+/**
+ * V13 to V15: phones, first-time visitors and guests, through `flotilla/testing`.
+ *
+ * @module-tag full
+ */
 import { assert, expect, onTestFinished, test } from 'vitest';
 import { defineMachine } from '../../../src/index.ts';
 import { openCluster, type VirtualClusterOptions } from '../../../toolkit/testing/index.ts';

@@ -1,4 +1,8 @@
-/** Snapshot transfers on links with limited bandwidth: sent once, resumed, and not overtaken by a busy group. */
+/**
+ * Snapshot transfers on links with limited bandwidth: sent once, resumed, and not overtaken by a busy group.
+ *
+ * @module-tag full
+ */
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../src/core/types.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';

@@ -1,4 +1,8 @@
-/** Every way of docs/guides/moving.md, with a browser that misses the move and a newcomer who has the first link. */
+/**
+ * Every way of docs/guides/moving.md, with a browser that misses the move and a newcomer who has the first link.
+ *
+ * @module-tag full
+ */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { afterAll, describe, expect, test } from 'vitest';

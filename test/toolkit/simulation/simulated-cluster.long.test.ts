@@ -1,5 +1,7 @@
 /**
  * Tests the interactive `SimulatedCluster`: its actions, deterministic replay, and the accuracy of its trace records.
+ *
+ * @module-tag full
  */
 import { expect, test } from 'vitest';
 import { seededRandom } from '../../../src/core/random.ts';

@@ -1,4 +1,8 @@
-/** Runs the cluster fault scenarios in virtual time. The browser tests run the same scenarios in real tabs. */
+/**
+ * Runs the cluster fault scenarios in virtual time. The browser tests run the same scenarios in real tabs.
+ *
+ * @module-tag full
+ */
 import { expect, test } from 'vitest';
 import { keyValueModel } from '../../../toolkit/linearizability/key-value-model.ts';
 import { checkLinearizable } from '../../../toolkit/linearizability/linearizability.ts';

@@ -1,4 +1,8 @@
-/** A virtual cluster with a backend, accounts and several machine versions. */
+/**
+ * A virtual cluster with a backend, accounts and several machine versions.
+ *
+ * @module-tag full
+ */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { openCluster, type VirtualBackend, type VirtualServerOptions } from '../../../toolkit/testing/index.ts';

@@ -1,4 +1,8 @@
-/** Tests the liveness checks L2 and L8: they must accept a correct group, and still fail a group that is stuck. */
+/**
+ * Tests the liveness checks L2 and L8: they must accept a correct group, and still fail a group that is stuck.
+ *
+ * @module-tag full
+ */
 import { describe, expect, it } from 'vitest';
 import type { RaftOptions } from '../../../../src/core/options.ts';
 import { proposeOperation } from '../../../../src/features/access-control/member/access-policy.ts';
