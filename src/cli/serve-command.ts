@@ -42,6 +42,7 @@ export interface ServeOptions
   readonly metricsHost: string;
   readonly maxGroups: number;
   readonly maxGroupMb: number;
+  readonly snapshotThreshold?: number;
   readonly closeAfter: number;
   readonly hibernateAfter?: number;
   readonly forgetAfter?: number;
@@ -63,6 +64,12 @@ function parseAmount(text: string): number {
   const amount = Number(text);
   if (text !== '' && amount > 0 && Number.isFinite(amount)) return amount;
   throw new InvalidArgumentError('It must be a number above 0.');
+}
+
+function parseCount(text: string): number {
+  const count = Number(text);
+  if (Number.isSafeInteger(count) && count >= 1) return count;
+  throw new InvalidArgumentError('It must be a whole number of at least 1.');
 }
 
 function parseIdleSeconds(text: string): number {
@@ -127,6 +134,11 @@ export function addServe(program: Command): void {
       '--hibernate-after <seconds>',
       'unload a namespace whose pages are idle for this long (default: never)',
       parseIdleSeconds,
+    )
+    .option(
+      '--snapshot-threshold <entries>',
+      'compact the log of a group after this many entries; with 1000, newcomers start sooner (default: 10000)',
+      parseCount,
     )
     .option('--backup <directory>', 'back up all groups and the keys of the server to this directory')
     .option('--keep-vote', 'stay the leader when shutting down, so that a restart never has to wait for a browser')
@@ -271,7 +283,7 @@ async function initOf(options: ServeOptions, log: Log): Promise<Omit<ServerInit,
 }
 
 function settingsIn(options: ServeOptions): Omit<ServerSettings, 'logProblem'> {
-  const { backup, forgetAfter, hibernateAfter = Infinity } = options;
+  const { backup, forgetAfter, snapshotThreshold, hibernateAfter = Infinity } = options;
   const timing = timingIn(options);
   return settingsOf({
     store: { directory: options.data },
@@ -279,6 +291,7 @@ function settingsIn(options: ServeOptions): Omit<ServerSettings, 'logProblem'> {
     ...(timing && { timing }),
     maxGroups: options.maxGroups,
     maxGroupBytes: options.maxGroupMb * 1e6,
+    ...(snapshotThreshold !== undefined && { snapshotThreshold }),
     closeAfterMs: options.closeAfter * 1000,
     hibernateAfterMs: hibernateAfter * 1000,
     ...(forgetAfter !== undefined && { forgetAfterMs: forgetAfter * 24 * hourMs }),

@@ -16,7 +16,7 @@ import {
 } from '../arguments.ts';
 import { type Logger, validateLogger } from '../host/logger.ts';
 import { type TimingOptions, validateTiming } from '../member/timing-option.ts';
-import type { ServerSettings } from './hosting/catalog/server-settings.ts';
+import { compactionEvery, type ServerSettings } from './hosting/catalog/server-settings.ts';
 import { type PostgresOption, postgres } from './stores/postgres/postgres-option.ts';
 import { validateHibernateAfter } from './namespaces/hibernation/hibernation.ts';
 import type { ServerLog } from './namespaces/problem-log.ts';
@@ -86,6 +86,12 @@ export interface ServerOptions {
    */
   readonly maxFeedBytes?: number;
   /**
+   * After how many log entries the server copies a snapshot of a group from a member, and compacts its log. With a
+   * lower value, newcomers replay fewer commands, but a recovery of a rolled-back store can merge fewer. At least 1.
+   * Default: 10,000.
+   */
+  readonly snapshotThreshold?: number;
+  /**
    * Whether `time` follows the server's clock in all groups that the backend has created, as it does for machines with
    * `due`. Otherwise a pause counts as at most one day. Default: false.
    */
@@ -148,6 +154,7 @@ export const serverValidators: Validators<ServerOptions> = {
   maxGroups: positive,
   maxGroupBytes: positive,
   maxFeedBytes: positive,
+  snapshotThreshold: integerInRange(1),
   serverTime: flag,
   closeAfterMs: positive,
   hibernateAfterMs: validateHibernateAfter,
@@ -166,7 +173,7 @@ export const defaultDirectory = 'flotilla-data';
 
 /** @throws RaftError INVALID_ARGUMENT if the limits contradict each other */
 export function settingsOf(options: ServerOptions): Omit<ServerSettings, 'logProblem'> {
-  const { store, backup, maxGroupBytes = 256e6, maxFeedBytes } = options;
+  const { store, backup, maxGroupBytes = 256e6, maxFeedBytes, snapshotThreshold } = options;
   // The log of a lagging feed can grow to twice the limit, and the server gives up a group that is too large.
   if (maxFeedBytes !== undefined && 3 * maxFeedBytes > maxGroupBytes) {
     throw invalid(`maxFeedBytes must be at most a third of maxGroupBytes (${maxGroupBytes}): raise that as well`);
@@ -177,6 +184,7 @@ export function settingsOf(options: ServerOptions): Omit<ServerSettings, 'logPro
     maxGroups: options.maxGroups ?? 10_000,
     maxGroupBytes,
     maxFeedBytes,
+    ...(snapshotThreshold !== undefined && { compaction: compactionEvery(snapshotThreshold) }),
     serverTime: options.serverTime,
     timing: options.timing,
     closeAfterMs: options.closeAfterMs ?? 30_000,

@@ -1,6 +1,6 @@
 /** Validates the options of `hostingWorker`, and fills in their defaults. Runs in a Worker's global scope. */
 import { callOptions } from '../../../arguments.ts';
-import type { SuggestCommand } from '../../hosting/catalog/server-settings.ts';
+import { compactionEvery, type SuggestCommand } from '../../hosting/catalog/server-settings.ts';
 import { configOf as edgeConfigOf, type EdgeConfig, edgeValidators } from '../edge-config.ts';
 import { configOf as signalingConfigOf, type SignalingConfig, signalingValidators } from '../signaling/config.ts';
 import type { HostingWorkerOptions } from './hosting-options.ts';
@@ -17,7 +17,7 @@ export const serverPath = '/signaling';
 
 const forgetEmptyAfterMs = 7 * 86_400_000;
 /** A tenth of the usual log: all loaded groups share 128 MB of memory, and loading one is billed for each entry. */
-const compaction = { entries: 1000, trailingEntries: 100 };
+const compaction = compactionEvery(1000);
 /** Of the object's 128 MB. The rest is for the code, the connections and garbage. 50 groups with full logs fit. */
 const maxMemoryBytes = 64e6;
 

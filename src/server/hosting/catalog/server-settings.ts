@@ -13,6 +13,18 @@ export interface BackupSettings {
   readonly kept: number;
 }
 
+export interface CompactionSettings {
+  /** The number of entries between two snapshots. */
+  readonly entries: number;
+  /** How many entries before the newest snapshot stay in the log. */
+  readonly trailingEntries: number;
+}
+
+/** Retains a tenth of the interval, as the default does: a page that lags by a few entries then needs no snapshot. */
+export function compactionEvery(entries: number): CompactionSettings {
+  return { entries, trailingEntries: Math.ceil(entries / 10) };
+}
+
 /** Returns what an operator runs to recover a group or to restore a path, for the log. */
 export type SuggestCommand = (operation: 'recover' | 'restore', argument: string, name: string) => string;
 
@@ -35,8 +47,8 @@ export interface ServerSettings {
   readonly maxMemoryBytes?: number;
   /** The size of the log entries by which a change feed may lag. See `feedLimitOf` for the default. */
   readonly maxFeedBytes?: number | undefined;
-  /** The entries between two snapshots, and those that compaction retains. The simulation lowers them. */
-  readonly compaction?: { readonly entries: number; readonly trailingEntries: number };
+  /** Default: a snapshot every 10,000 entries, and 1,000 trailing entries. */
+  readonly compaction?: CompactionSettings;
   /** See `ServerOptions.serverTime`. */
   readonly serverTime?: boolean | undefined;
   readonly timing?: TimingOptions | undefined;
