@@ -16,6 +16,7 @@ const projects: Readonly<Record<string, string>> = {
   'docs/getting-started.md': 'templates/shared',
   'docs/guides/migrations.md': 'examples/board',
   'docs/guides/vite.md': 'examples/board',
+  'docs/old-releases.md': 'examples/board',
   'docs/upgrading.md': 'examples/board',
 };
 

@@ -62,6 +62,7 @@ const sidebar = [
     'signaling',
     'guides/migrations',
     'upgrading',
+    'old-releases',
     'security',
   ]),
   chapter('Check the limits', ['guarantees', 'performance', 'browser-support']),
@@ -82,7 +83,6 @@ const sidebar = [
 ];
 
 const listed = new Set(sidebar.flatMap(({ items = [] }) => items.map(({ link = '' }) => link.slice(1))));
-listed.add('old-releases'); // only a pointer, for the links of earlier releases
 for (const name of pathsBelow(pages)) {
   const page = name.replace(/\.md$/, '');
   if (page === name || page.startsWith('code/') || listed.has(page)) continue;
