@@ -1,4 +1,4 @@
-/** Follows "Test a deployment" of `docs/guides/migrations.md` in a new starter project. */
+/** Follows "Test a deployment" of `docs/guides/testing.md` in a new starter project. */
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePort } from '../scripts/shared/free-port.ts';
@@ -6,7 +6,7 @@ import { at } from '../scripts/shared/pages.ts';
 import { type CreatedProject, createProject } from './created-project.ts';
 import { expect, test } from './fixtures.ts';
 
-const guide = readFileSync(at('docs/guides/migrations.md'), 'utf8');
+const guide = readFileSync(at('docs/guides/testing.md'), 'utf8');
 const section = /^## Test a deployment$.*?^## /ms.exec(guide)?.[0] ?? '';
 const [commands = '', configuration = '', spec = ''] = [...section.matchAll(/```\w+\n(.*?)```/gs)].map(
   ([, code]) => code,

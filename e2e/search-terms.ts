@@ -27,14 +27,9 @@ export const searchTerms: Readonly<Record<string, readonly string[]>> = {
     'Map and Set',
     'upload file',
   ],
-  'guides/migrations': [
-    'migration',
-    'upgrade',
-    'versioning',
-    'deploy changed reducer',
-    'change state shape',
-    'a service worker that serves the old build',
-  ],
+  'guides/migrations': ['migration', 'upgrade', 'deploy changed reducer', 'change state shape'],
+  'guides/releases': ['a service worker that serves the old build'],
+  'guides/manual-versions': ['versioning'],
   'guides/access-control': [
     'authentication',
     'authorization',

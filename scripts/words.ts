@@ -15,6 +15,7 @@ const projects: Readonly<Record<string, string>> = {
   'docs/full-stack.md': 'examples/auction',
   'docs/getting-started.md': 'templates/shared',
   'docs/guides/migrations.md': 'examples/board',
+  'docs/guides/releases.md': 'examples/board',
   'docs/guides/vite.md': 'examples/board',
   'docs/old-releases.md': 'examples/board',
   'docs/upgrading.md': 'examples/board',
@@ -22,7 +23,7 @@ const projects: Readonly<Record<string, string>> = {
 
 /** The files that a page tells its reader to create, or to change in a project of an earlier release. */
 const readersFiles: Readonly<Record<string, readonly string[]>> = {
-  'docs/guides/migrations.md': ['deployment.config.ts', 'deployment/board.spec.ts'],
+  'docs/guides/testing.md': ['deployment.config.ts', 'deployment/board.spec.ts'],
   'docs/upgrading.md': [
     'preload-lazy-chunks.ts',
     'src/offline.ts',

@@ -198,8 +198,8 @@ test.each([
   await expect(run(page, words)).resolves.toBeDefined();
 });
 
-test('the example in the migration guide accepts commands of both versions, before and after the upgrade', async () => {
-  const { scoreV1, score } = (await run('migrations.md', 'scoreV1')) as Record<'scoreV1' | 'score', Code>;
+test('the example of manual versions accepts commands of both versions, before and after the upgrade', async () => {
+  const { scoreV1, score } = (await run('manual-versions.md', 'scoreV1')) as Record<'scoreV1' | 'score', Code>;
   const groups = await deployed({ a: scoreV1, b: scoreV1, c: score }, { original: scoreV1, outbox: true });
   const upgrade = groups.group('c').upgrade({ timeoutMs: Infinity });
   expect(await groups.value(groups.group('c').propose({ add: 1 }))).toBe(1);

@@ -61,6 +61,8 @@ const sidebar = [
     'guides/hosting-worker',
     'signaling',
     'guides/migrations',
+    'guides/releases',
+    'guides/manual-versions',
     'upgrading',
     'old-releases',
     'security',

@@ -1,4 +1,4 @@
-/** P42: each deployment that docs/guides/migrations.md allows, in pages and in a backend. */
+/** P42: each deployment that docs/guides/manual-versions.md allows, in pages and in a backend. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type ApplyContext, defineMachine, type MachineDefinition } from '../../src/index.ts';
 import { openCluster } from '../../toolkit/testing/index.ts';

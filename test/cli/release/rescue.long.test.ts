@@ -1,4 +1,4 @@
-/** Runs the rescue of the guide to migrations, after a reducer was edited and deployed without a version. */
+/** Runs the rescue of the guide to manual versions, after a reducer was edited and deployed without a version. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { assert, expect, test, vi } from 'vitest';
@@ -10,7 +10,7 @@ import { scriptDirectory } from '../../compiled-command.ts';
 type Cards = Group<string[], { id: string }, null>;
 
 async function rescueOfTheGuide(): Promise<(damaged: Cards, fresh: Cards) => Promise<void>> {
-  const guide = readFileSync('docs/guides/migrations.md', 'utf8');
+  const guide = readFileSync('docs/guides/manual-versions.md', 'utf8');
   const [, code = ''] = /^(export async function rescue[^]*?)^```$/m.exec(guide) ?? [];
   const folder = scriptDirectory('rescue');
   mkdirSync(folder, { recursive: true });
