@@ -188,8 +188,8 @@ await run('testing.md', 'two of five are cut off');
 test.each([
   ['linearizability.md', 'const counter: Model'],
   ['state-machines.md', "name: 'seats'"],
-  ['state-machines.md', 'new Table'],
-  ['state-machines.md', 'class Tape'],
+  ['large-state.md', 'new Table'],
+  ['persistent-machines.md', 'class Tape'],
   ['simulation.md', 'new SimulatedCluster'],
   ['recipes.md', 'const hashOf'],
   ['custom-storage.md', 'const values = new Map'],

@@ -24,7 +24,7 @@ interface Dice {
 const { list } = (await recipe('state-machines.md', 'list')) as {
   list: MachineDefinition<{ id: string; text: string }[], object, null>;
 };
-const { game, shuffle } = (await recipe('state-machines.md', 'game')) as {
+const { game, shuffle } = (await recipe('determinism.md', 'game')) as {
   game: MachineDefinition<{ deck: number[] }, object, null>;
   shuffle: () => object;
 };

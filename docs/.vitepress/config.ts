@@ -36,6 +36,8 @@ const sidebar = [
     'Build an application',
     guides(
       'state-machines',
+      'determinism',
+      'large-state',
       'scheduled-commands',
       'routing',
       'react',
