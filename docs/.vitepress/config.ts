@@ -61,6 +61,7 @@ const sidebar = [
   chapter('Deploy', [
     'guides/signaling-worker',
     'guides/hosting-worker',
+    'guides/worker-operations',
     'signaling',
     'guides/migrations',
     'guides/releases',
