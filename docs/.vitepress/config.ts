@@ -51,6 +51,7 @@ const sidebar = [
       'offline',
       'connection-status',
       'persistence',
+      'recovery',
       'history',
       'multi-tab',
       'recipes',

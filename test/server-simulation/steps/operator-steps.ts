@@ -1,4 +1,4 @@
-/** The procedures that docs/self-hosting.md gives to an operator. Pages and faults go on meanwhile. */
+/** The procedures that docs/guides/recovery.md gives to an operator. Pages and faults go on meanwhile. */
 import type { RestoreResult } from '../../../src/server/hosting/procedures/restore.ts';
 import type { Site } from '../site.ts';
 import type { Stage } from '../stage.ts';

@@ -1,4 +1,4 @@
-/** What a merge reports after a rollback, and how an operator drops one history instead (docs/guarantees.md). */
+/** What a merge reports after a rollback, and how an operator drops one history instead (docs/guides/recovery.md). */
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
