@@ -30,49 +30,35 @@ const inFolder = (folder: string): string[] =>
 
 const guides = (...names: string[]): string[] => names.map((name) => `guides/${name}`);
 
-const sidebar = [
-  chapter('Get started', ['index', 'getting-started', 'tutorial', 'concepts', 'comparison']),
-  chapter(
-    'Build an application',
-    guides(
-      'state-machines',
-      'determinism',
-      'large-state',
-      'scheduled-commands',
-      'routing',
-      'react',
-      'vue-and-svelte',
-      'angular',
-      'rooms',
-      'meetings',
-      'access-control',
-      'presence',
-      'sync-status',
-      'offline',
-      'connection-status',
-      'persistence',
-      'recovery',
-      'history',
-      'multi-tab',
-      'recipes',
-    ),
-  ),
-  chapter('Test and debug', [...guides('development', 'testing', 'observability'), 'troubleshooting']),
+/** The pages that a newcomer reads, in the order of the README's list. */
+const firstPages = chapter('Read first', [
+  'index',
+  'getting-started',
+  'concepts',
+  ...guides('state-machines', 'react', 'sync-status', 'offline', 'meetings', 'migrations', 'hosting-worker'),
+  'troubleshooting',
+]);
+
+const lookUpChapters = [
+  chapter('Write the reducer', guides('determinism', 'large-state', 'scheduled-commands', 'recipes')),
+  chapter('Build the page', [
+    'tutorial',
+    ...guides('vue-and-svelte', 'angular', 'routing', 'rooms', 'access-control', 'presence', 'connection-status'),
+  ]),
+  chapter('Keep and recover data', guides('persistence', 'multi-tab', 'history', 'recovery')),
+  chapter('Test and debug', guides('development', 'testing', 'observability')),
   chapter('Teaching', ['teaching', 'guides/linearizability']),
   chapter('Deploy', [
     'guides/signaling-worker',
-    'guides/hosting-worker',
-    'guides/worker-operations',
     'signaling',
-    'guides/migrations',
-    'guides/releases',
-    'guides/manual-versions',
+    ...guides('releases', 'manual-versions'),
     'upgrading',
     'old-releases',
     'security',
   ]),
-  chapter('Check the limits', ['guarantees', 'performance', 'browser-support']),
+  chapter('Check the limits', ['comparison', 'guarantees', 'performance', 'browser-support']),
   chapter('Add a server', [
+    'guides/worker-operations',
     'self-hosting',
     'guides/moving',
     'full-stack',
@@ -80,13 +66,12 @@ const sidebar = [
   ]),
   chapter('Reference', ['api', 'errors', 'glossary', 'changelog']),
   chapter('Raft controls', guides('tuning', 'persistent-machines', 'custom-storage', 'custom-transport')),
-  { ...chapter('Examples', ['examples', ...inFolder('examples')]), collapsed: true },
-  { ...chapter('Types and commands', inFolder('reference')), collapsed: true },
-  {
-    ...chapter('Internals', ['architecture', ...inFolder('internals'), 'contributing', 'security-policy']),
-    collapsed: true,
-  },
+  chapter('Examples', ['examples', ...inFolder('examples')]),
+  chapter('Types and commands', inFolder('reference')),
+  chapter('Internals', ['architecture', ...inFolder('internals'), 'contributing', 'security-policy']),
 ];
+
+const sidebar = [firstPages, ...lookUpChapters.map((each) => ({ ...each, collapsed: true }))];
 
 const listed = new Set(sidebar.flatMap(({ items = [] }) => items.map(({ link = '' }) => link.slice(1))));
 for (const name of pathsBelow(pages)) {
