@@ -12,13 +12,13 @@ export function relocate(markdown: string, path: string): string {
     .replaceAll('npm install --install-links ~/flotilla', 'npm install');
 }
 
-const migrations = 'node_modules/flotilla/docs/guides/migrations.md';
+const guides = 'node_modules/flotilla/docs/guides';
 const replayWarning = `## Before you publish
 
 **Editing the reducer after a deployment changes stored results, and can lose data**, because members replay their
 stored commands with the new code. Before the first deployment,
-[set up releases](${migrations}#set-up-releases), or
-[write versions by hand](${migrations}#versioning-by-hand).`;
+[set up releases](${guides}/migrations.md#set-up-releases), or
+[write versions by hand](${guides}/manual-versions.md#versioning-by-hand).`;
 
 interface ReadmeFacts {
   readonly commands: readonly string[];
