@@ -40,7 +40,7 @@ interface Loaded {
   readonly slot: GroupSlot;
   readonly hosted: HostedGroup;
   readonly bytes: number;
-  /** The part that compaction can free. */
+  /** The part that compaction can free: the log without the tail that it retains. */
   readonly logBytes: number;
 }
 
@@ -48,8 +48,10 @@ function estimate(slot: GroupSlot, hosted: HostedGroup): Loaded {
   const { raft, machine } = hosted.group.control.replica().member.components;
   const { size, outcomeBytes } = machine.sessionUsage;
   const logBytes = hosted.size.logBytes + costs.entry * (raft.lastIndex - raft.startIndex);
+  const tailBytes = hosted.size.tailBytes + costs.entry * ((raft.snapshot?.index ?? 0) - raft.startIndex);
   const linkBytes = costs.link * hosted.linkCount;
-  return { slot, hosted, logBytes, bytes: costs.group + linkBytes + logBytes + costs.session * size + outcomeBytes };
+  const bytes = costs.group + linkBytes + logBytes + costs.session * size + outcomeBytes;
+  return { slot, hosted, bytes, logBytes: logBytes - tailBytes };
 }
 
 /**

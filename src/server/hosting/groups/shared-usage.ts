@@ -32,6 +32,7 @@ export class SharedUsage {
     // The store may have changed meanwhile.
     let stored = await database.size(group);
     let reclaimable = 0;
+    let growth = 0;
     for (const hosted of loaded) {
       const { usage } = hosted.size;
       if (hosted.group.id === group) {
@@ -39,10 +40,11 @@ export class SharedUsage {
       } else {
         sessionBytes += usage.exempt;
         reclaimable += usage.stored - usage.state;
+        growth += usage.growth;
       }
     }
     stored -= exemptBytes(sessionBytes, limit);
-    return { stored: Math.max(0, stored), state: Math.max(0, stored - reclaimable) };
+    return { stored: Math.max(0, stored), state: Math.max(0, stored - reclaimable), growth };
   }
 
   #sessionsOutside(loaded: readonly GroupId[]): Promise<number> {

@@ -18,11 +18,13 @@ import { SessionExemption } from './session-exemption.ts';
 export interface Usage {
   /** The bytes of the log and of all snapshots. */
   readonly stored: number;
-  /** The part of them that compaction leaves. */
+  /** The part of them that decides whether a group fits: its newest snapshot, or all of an unloaded group. */
   readonly state: number;
+  /** The bytes of the commands after that snapshot, if any, which estimate how much the state has grown since. */
+  readonly growth?: number;
 }
 
-interface OwnUsage extends Usage {
+interface OwnUsage extends Required<Usage> {
   /** The bytes of sessions that `stored` omits. */
   readonly exempt: number;
 }
@@ -52,14 +54,23 @@ interface Compaction {
   offeredBytes: number | null;
 }
 
-/** Below the limit, a compaction must be able to free this share of it. */
+/** The sizes of the log's entries, in bytes. */
+interface LogSizes {
+  all: number;
+  /** The entries that the snapshot covers, which compaction has retained for lagging members (K8). */
+  tail: number;
+  /** The commands after the snapshot. The other entries, such as those of each load, add nothing to the state. */
+  growth: number;
+}
+
+/** A compaction that only frees space must free this share of the limit. */
 const worthwhileShare = 1 / 8;
 /** The multiple of the limit that a store may reach while a slow compaction is in progress. */
 const ceilingFactor = 3;
 const pauseMs = 10_000;
 const patienceMs = 30_000;
 /** More than the log that a leader retains after a snapshot. */
-const tailBytes = 2 * defaultSnapshotOptions.bytes;
+const leadersTailBytes = 2 * defaultSnapshotOptions.bytes;
 
 /**
  * `assess` sets the verdict to `fits` or `suspended`. It then changes only when a compaction concludes, to `fits` or
@@ -69,6 +80,7 @@ const tailBytes = 2 * defaultSnapshotOptions.bytes;
  * Invariants:
  *
  * - At most one compaction runs, and a pause follows it. Compactions repeat for as long as the group does not fit.
+ * - A compaction makes a page upload the whole state, so it starts only if it can change the verdict or free space.
  * - Messages are dropped only while `#allowance` is set: from the load of a group that was handed over above the limit,
  *   until it fits.
  */
@@ -81,7 +93,8 @@ export class SizeLimit implements GroupFeature {
   #compactAt = Number.NEGATIVE_INFINITY;
   /** The stored bytes from which a group that was handed over replicates no further. */
   #allowance: number | null;
-  #log = { start: 0, term: 0, last: 0, bytes: 0 };
+  /** The sizes up to index `last`, which are valid while the log has this start, last term and snapshot index. */
+  #counted = { start: 0, term: 0, covered: 0, last: 0, all: 0, tail: 0, growth: 0 };
 
   constructor(init: SizeLimitInit) {
     const { handedOverBytes = 0, settings } = init;
@@ -132,16 +145,34 @@ export class SizeLimit implements GroupFeature {
     return { advice: withSize(size), logLine: withSize('more'), userMessage };
   }
 
-  /** The bytes of the entries in the log. */
-  get logBytes(): number {
+  /** Reads only the entries that were appended since the last call, unless the term or the snapshot has changed. */
+  get #log(): Readonly<LogSizes> {
     const { raft } = this.#member;
     const { startIndex: start, lastTerm: term, lastIndex } = raft;
-    if (this.#log.start !== start || this.#log.term !== term) this.#log = { start, term, last: start, bytes: 0 };
-    while (this.#log.last < lastIndex) {
-      const entry = raft.entryAt(++this.#log.last);
-      if (entry !== undefined) this.#log.bytes += entryBytes(entry);
+    const covered = raft.snapshot?.index ?? 0;
+    if (this.#counted.start !== start || this.#counted.term !== term || this.#counted.covered !== covered) {
+      this.#counted = { start, term, covered, last: start, all: 0, tail: 0, growth: 0 };
     }
-    return this.#log.bytes;
+    const counted = this.#counted;
+    while (counted.last < lastIndex) {
+      const entry = raft.entryAt(++counted.last);
+      if (entry === undefined) continue;
+      const bytes = entryBytes(entry);
+      counted.all += bytes;
+      if (entry.index <= covered) counted.tail += bytes;
+      else if (entry.kind === 'command') counted.growth += bytes;
+    }
+    return counted;
+  }
+
+  /** The bytes of the entries in the log. */
+  get logBytes(): number {
+    return this.#log.all;
+  }
+
+  /** The part of `logBytes` that the last compaction has retained. Another one would retain about as much. */
+  get tailBytes(): number {
+    return this.#log.tail;
   }
 
   /** The exempt bytes of the newest snapshot, as far as they have been measured. */
@@ -154,7 +185,8 @@ export class SizeLimit implements GroupFeature {
     const { raft, storage } = this.#member;
     const state = (raft.snapshot?.bytes ?? 0) - this.sessionBytes;
     const exempt = this.#sessions.inStore(storage);
-    return { stored: this.logBytes + (storage.retention?.bytes ?? state) - exempt, state, exempt };
+    const { all, growth } = this.#log;
+    return { stored: all + (storage.retention?.bytes ?? state) - exempt, state, growth, exempt };
   }
 
   /**
@@ -164,10 +196,8 @@ export class SizeLimit implements GroupFeature {
    */
   review(others: Usage): void {
     const { settings, context } = this.#init;
-    const { stored, state } = this.usage;
-    const total = stored + others.stored;
-    const isWorthwhile = total > nearShare * this.#limit && stored - state >= worthwhileShare * this.#limit;
-    const isDue = isWorthwhile || total > this.#limit || this.#verdict.kind !== 'fits';
+    const { state } = this.usage;
+    const isDue = this.#verdict.kind !== 'fits' || this.#mayBeTooLarge(others) || this.#isWorthCompacting(others);
     if (isDue) this.#compactUnlessPaused();
     if (this.#compaction !== null) this.#advance(this.#compaction, others);
     if (this.#verdict.kind !== 'fits') return;
@@ -175,6 +205,32 @@ export class SizeLimit implements GroupFeature {
     if (snapshot === null || this.#isKnown(snapshot, others, nearShare)) {
       logGroupSize(settings, context.record.group, state + others.state);
     }
+  }
+
+  /**
+   * Returns whether a fresh snapshot could exceed the limit. A command that adds more than its own size is noticed only
+   * at the next snapshot, but takes no more space in the store until then.
+   */
+  #mayBeTooLarge(others: Usage): boolean {
+    const { state, growth } = this.usage;
+    // The snapshot of an unchanged group reveals nothing about the growth of the others.
+    const totalGrowth = growth === 0 ? 0 : growth + (others.growth ?? 0);
+    return state + others.state + totalGrowth > this.#limit;
+  }
+
+  /** Returns whether a compaction would free enough to justify the upload of the whole state. */
+  #isWorthCompacting(others: Usage): boolean {
+    const limit = this.#limit;
+    const { stored, state } = this.usage;
+    const total = stored + others.stored;
+    if (total <= nearShare * limit) return false;
+    // So long a tail was retained for a transfer or a change feed, which may have ended.
+    if (stored > ceilingFactor * limit) return true;
+    const reclaimable = stored - state - this.tailBytes;
+    if (reclaimable >= worthwhileShare * limit) return true;
+    // Once this group is unloaded, its whole store counts against the others, so a smaller gain matters to them.
+    const excess = total - limit;
+    return others.stored > 0 && excess > 0 && reclaimable >= Math.min(excess, worthwhileShare * state);
   }
 
   /** Starts a compaction to free memory, if the log has grown since the snapshot. Returns whether one is running. */
@@ -284,7 +340,8 @@ export class SizeLimit implements GroupFeature {
     const isFresh = isChunk && message.snapshot.index >= (compaction?.target ?? Infinity);
     if (isFresh && offeredBytes !== null && compaction?.offeredBytes === null) {
       compaction.offeredBytes = offeredBytes;
-      if (this.#allowance !== null && !isOversized) this.#allowance = this.usage.stored + 2 * this.#limit + tailBytes;
+      if (this.#allowance !== null && !isOversized)
+        this.#allowance = this.usage.stored + 2 * this.#limit + leadersTailBytes;
     }
     const isLedByPeer = kind === 'AppendEntries' || kind === 'InstallSnapshot' || this.#leader !== null;
     if (this.#allowance !== null && isLedByPeer && (isOversized || this.usage.stored > this.#allowance)) return false;

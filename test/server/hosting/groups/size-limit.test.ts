@@ -124,3 +124,24 @@ test.each([
   size.review(noUsage);
   expect(size.verdict.kind).toBe(verdict);
 });
+
+test.each([
+  ['only the tail exceeds the limit', { state: 960, tail: 60, growth: 40 }, false],
+  ['the commands may exceed the limit', { state: 960, tail: 60, growth: 41 }, true],
+  ['only entries without commands exceed the limit', { state: 999, rest: 124 }, false],
+  ['it frees an eighth of the limit', { state: 800, rest: 125 }, true],
+  ['the store is far below the limit', { state: 300, rest: 450 }, false],
+  ['a transfer has retained a long tail', { state: 800, tail: 500, growth: 10 }, false],
+  ['the tail takes the store above three times the limit', { state: 800, tail: 2201 }, true],
+  ['it brings a namespace back within the limit', { state: 900, tail: 30, growth: 70, others: 10 }, true],
+  ['a namespace is within the limit', { state: 900, tail: 30, growth: 60, others: 10 }, false],
+  ['a namespace stays above the limit', { state: 950, tail: 60, growth: 10, others: 10 }, false],
+  ['it halves a small group of a full namespace', { state: 50, tail: 60, rest: 50, others: 940 }, true],
+])('K13 decides whether to request a snapshot if %s', async (_, sizes, isRequested) => {
+  const { state, tail, growth, rest, others } = { tail: 0, growth: 0, rest: 0, others: 0, ...sizes };
+  const { group, size } = await loadGroup(10, {}, undefined, 'page');
+  vi.spyOn(size, 'usage', 'get').mockReturnValue({ stored: state + tail + growth + rest, state, growth, exempt: 0 });
+  vi.spyOn(size, 'tailBytes', 'get').mockReturnValue(tail);
+  size.review({ stored: others, state: others });
+  expect(group.control.replica().member.components.snapshots.copies.isRequired).toBe(isRequested);
+});
