@@ -24,7 +24,7 @@ export type Board = Group<State, Command, string>;
 
 export interface SiteInit {
   readonly settings: Pick<ServerSettings, 'maxGroupBytes'> &
-    Partial<Pick<ServerSettings, 'maxMemoryBytes' | 'closeAfterMs' | 'compaction'>>;
+    Partial<Pick<ServerSettings, 'maxMemoryBytes' | 'closeAfterMs' | 'compaction' | 'sharesSizeLimit'>>;
   readonly hasAccessControl?: boolean;
   readonly compression?: boolean;
 }

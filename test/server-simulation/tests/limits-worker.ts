@@ -9,6 +9,8 @@ import { HostedSite, type Page, type SiteInit } from './hosted-site.ts';
 export interface LimitsRun extends SiteInit {
   readonly script: keyof typeof scripts;
   readonly visits?: number;
+  /** The share of the size limit that a board takes. */
+  readonly share?: number;
   /** The number of invites, which a snapshot has before its sessions. */
   readonly invites?: number;
 }
@@ -22,7 +24,59 @@ const isRefused = ({ board }: Page): boolean => board.status().server?.problem?.
 const snapshotBytesIn = (site: HostedSite, { board }: Page): number =>
   site.deps.host.replicaOf(board.id)?.member.components.raft.snapshot?.bytes ?? 0;
 
+const snapshotIndexIn = (site: HostedSite, { board }: Page): number =>
+  site.deps.host.replicaOf(board.id)?.member.components.raft.snapshot?.index ?? assert.fail('there is no snapshot');
+
+/** Creates a board of this size, of which the server has a fresh snapshot and a retained tail. */
+async function createCompacted(site: HostedSite, bytes: number): Promise<Page> {
+  const page = await site.createHosted();
+  for (let i = 0; i < 39; i++) await page.write(`card ${i}`, bytes / 40);
+  await page.write('last', bytes - page.board.size().bytes);
+  await site.scheduler.sleep(15_000);
+  await site.server.serving?.request(() =>
+    Promise.resolve(site.deps.groups.loaded(page.board.id)?.size.requestCompaction()),
+  );
+  await site.scheduler.sleep(15_000);
+  return page;
+}
+
 const scripts = {
+  /** A large board is edited and loaded without a new snapshot, until small commands take it just past the limit. */
+  async nearlyFull(site: HostedSite, { settings: { maxGroupBytes }, share = 0 }: LimitsRun): Promise<void> {
+    const page = await createCompacted(site, share * maxGroupBytes);
+    const index = snapshotIndexIn(site, page);
+    for (let round = 0; round < 6; round++) {
+      if (round < 2) await page.write('title', 5);
+      else await site.restart();
+      await site.scheduler.sleep(15_000);
+      await site.until(() => page.isLedByServer);
+      assert.equal(snapshotIndexIn(site, page), index, `round ${round} has caused an upload`);
+    }
+    const cardBytes = ((1 - share) * maxGroupBytes) / 20;
+    for (let i = 0; page.board.size().bytes <= maxGroupBytes; i++) await page.write(`new ${i}`, cardBytes);
+    await site.until(() => isDropped(page), 20_000);
+  },
+
+  /** Two boards share the limit. Small edits cause no snapshot, and the growth of either board alone would fit. */
+  async together(site: HostedSite, { settings: { maxGroupBytes } }: LimitsRun): Promise<void> {
+    const pages: Page[] = [];
+    for (let i = 0; i < 2; i++) pages.push(await createCompacted(site, 0.47 * maxGroupBytes));
+    // The store of a Durable Object reports the size of all its groups.
+    const { database } = site.deps;
+    const sizeOf = database.size.bind(database);
+    database.size = async () => {
+      const sizes = await Promise.all(pages.map(({ board }) => sizeOf(board.id)));
+      return sizes.reduce((sum, size) => sum + size);
+    };
+    const indexes = (): number[] => pages.map((page) => snapshotIndexIn(site, page));
+    const before = indexes();
+    for (const page of pages) await page.write('title', 5);
+    await site.scheduler.sleep(15_000);
+    assert.deepEqual(indexes(), before);
+    for (const page of pages) await page.write('new', 0.031 * maxGroupBytes);
+    await site.until(() => pages.some(isDropped), 20_000);
+  },
+
   /** A board of a tenth of the limit gets visits whose sessions take several times the limit. */
   async visited(site: HostedSite, { settings: { maxGroupBytes }, visits = 0 }: LimitsRun): Promise<void> {
     const page = await site.createHosted();

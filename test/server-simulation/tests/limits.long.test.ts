@@ -28,6 +28,22 @@ test('K13 `group.size` is the size that the server limits', async () => {
   expect(await errorOf({ script: 'measured', settings })).toBeNull();
 });
 
+test.each<Partial<LimitsRun>>(
+  someOf([
+    { share: 0.999, settings: { maxGroupBytes: 400_000 } },
+    { share: 0.96, hasAccessControl: true },
+    { share: 0.96, settings: { ...settings, compaction: { entries: 10_000, trailingEntries: 1000 } } },
+    { share: 0.8 },
+    { share: 0.9, settings: { maxGroupBytes: 3e6, maxMemoryBytes: 100_000 } },
+  ]),
+)('K13 a nearly full board is not uploaded after an edit or a load, but dropped above the limit: %j', async (run) => {
+  expect(await errorOf({ script: 'nearlyFull', settings, ...run })).toBeNull();
+});
+
+test('K13 boards that share a limit are uploaded only when they may have outgrown it together', async () => {
+  expect(await errorOf({ script: 'together', settings: { maxGroupBytes: 1e6, sharesSizeLimit: true } })).toBeNull();
+});
+
 const scarce = { maxGroupBytes: 1e6, maxMemoryBytes: 3.6e6, closeAfterMs: 3_600_000 };
 
 test('K17 unloads groups without pages first, and lets the others wait without a loss', async () => {
