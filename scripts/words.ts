@@ -17,7 +17,6 @@ const projects: Readonly<Record<string, string>> = {
   'docs/guides/migrations.md': 'examples/board',
   'docs/guides/releases.md': 'examples/board',
   'docs/guides/vite.md': 'examples/board',
-  'docs/old-releases.md': 'examples/board',
   'docs/upgrading.md': 'examples/board',
 };
 
