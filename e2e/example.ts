@@ -6,10 +6,11 @@ import { readFileSync } from 'node:fs';
 import { normalizePath, type Plugin } from 'vite';
 import { at } from '../scripts/shared/pages.ts';
 
-/** Returns the first code block in the given language from a Markdown file. */
-export function blockOf(page: string, language: string): string {
+/** Returns the first code block of a Markdown file that has the given language, and contains `words`. */
+export function blockOf(page: string, language: string, words = ''): string {
   const text = readFileSync(at(page), 'utf8');
-  const [, block] = new RegExp(`\`\`\`${language}\\n([\\s\\S]*?)\`\`\``).exec(text) ?? [];
+  const blocks = [...text.matchAll(new RegExp(`\`\`\`${language}\\n([\\s\\S]*?)\`\`\``, 'g'))];
+  const block = blocks.find(([whole]) => whole.includes(words))?.[1];
   if (block === undefined) throw new Error(`${page} has no example in ${language}`);
   return block;
 }
@@ -43,7 +44,7 @@ function roomModule(): string {
 }
 
 const boundComponent = (language: string): string =>
-  blockOf('docs/guides/vue-and-svelte.md', language)
+  blockOf('docs/guides/vue-and-svelte.md', language, './machine.js')
     .replace('./machine.js', '../count-machine.ts')
     .replace('({ machine,', '({ machine, iceServers: [],');
 

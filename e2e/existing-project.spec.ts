@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Page } from 'playwright/test';
 import { at } from '../scripts/shared/pages.ts';
+import { blockOf } from './example.ts';
 import { expect, test } from './fixtures.ts';
 
 const generator = 'create-vite@9.4.1';
@@ -19,7 +20,7 @@ const guide = 'docs/guides/vue-and-svelte.md';
 const { CI: _ci, NODE_ENV: _mode, FORCE_COLOR: _color, ...inherited } = process.env;
 const env = { ...inherited, NO_COLOR: '1', npm_config_prefer_offline: 'true', npm_config_audit: 'false' };
 
-/** Returns the first code block of a page that contains `words`, which may be its opening fence. */
+/** Returns the first code block of a page that contains `words`. */
 function blockWith(page: string, words: string): string {
   const blocks = [...readFileSync(at(page), 'utf8').matchAll(/^ *```\w*\n(.*?)^ *```$/gms)];
   const code = blocks.find(([block]) => block.includes(words))?.[1];
@@ -63,7 +64,7 @@ function addOtherSnippets(framework: string): void {
   const machine = readFileSync(at('e2e/pages/count-machine.ts'), 'utf8');
   const bound = (words: string): string => blockWith(guide, words).replace('flotilla/vue', `flotilla/${framework}`);
   write('src/machine.ts', machine.replace('../../src/index.ts', 'flotilla'));
-  write(`src/Count.${framework}`, blockWith(guide, `\`\`\`${framework}`));
+  write(`src/Count.${framework}`, blockOf(guide, framework, './machine.js'));
   write('src/selectors.ts', `${bound('useConnection(')}export { online, problem };`);
   write('src/hooks.ts', `import { machine } from './rules.js';\n${bound('hooksFor(')}`);
 }
