@@ -123,7 +123,7 @@ const modules: Readonly<Record<string, string>> = {
   'main.tsx': `
     import './capture.ts';
     import { createGroup } from 'flotilla';
-    import { GroupProvider, useConnection, useGroup, useOpenGroup } from 'flotilla/react';
+    import { GroupProvider, useConnection, useGroup, useOpenGroup, usePending, usePendingInOtherTabs } from 'flotilla/react';
     import { createRoot } from 'react-dom/client';
     import { BrowserRouter, Route, Routes, useParams } from 'react-router';
     import { App } from './App.tsx';
@@ -136,10 +136,14 @@ const modules: Readonly<Record<string, string>> = {
     import { MemberCount } from './MemberCount.tsx';
     import { withRoles } from './options.js';
     import { Page } from './Page.tsx';
-    import { SaveStatus } from './SaveStatus.tsx';
     import { ShareWithRoles } from './ShareWithRoles.tsx';
     import { UnsavedChanges } from './UnsavedChanges.tsx';
 
+    function Pending() {
+      const here = usePending().length;
+      const elsewhere = usePendingInOtherTabs();
+      return <section aria-label="Pending">{here} here, {elsewhere} elsewhere</section>;
+    }
     function Snippets() {
       const group = useGroup();
       return <>
@@ -147,7 +151,7 @@ const modules: Readonly<Record<string, string>> = {
         <section aria-label="Unsaved"><UnsavedChanges /></section>
         <section aria-label="Warning"><CardWarning card="a" /></section>
         <LoadingBar cause={useConnection(({ cause }) => cause)} />
-        <LiveTitle /><DraftTitle /><MemberCount /><SaveStatus /><Notes />
+        <LiveTitle /><DraftTitle /><MemberCount /><Pending /><Notes />
       </>;
     }
     function Roles() {
@@ -215,8 +219,12 @@ test("the guides' React snippets work with React Compiler @long", async ({ clust
     await expect(region(late, 'Warning')).toHaveText('Taken');
     const second = await late.context().newPage();
     await second.goto(late.url());
-    await expect(status(second)).toHaveText('Unsaved changes in another tab: 1');
+    await expect(region(late, 'Pending')).toHaveText('1 here, 0 elsewhere');
+    await expect(region(second, 'Pending')).toHaveText('0 here, 1 elsewhere');
+    await expect(status(second)).toContainText('1 unsaved change in another tab');
     await group.heal();
+    await expect(region(second, 'Pending')).toHaveText('0 here, 0 elsewhere');
+    await button(second, 'Discard').click();
     await expect(status(second)).toHaveText('All changes are saved');
     await expect(region(late, 'Unsaved')).toBeEmpty();
 
@@ -229,7 +237,7 @@ test("the guides' React snippets work with React Compiler @long", async ({ clust
     await expect(second.locator('.flotilla-sync')).toContainText('Taken');
 
     await second.goto(`${site.url}counter`);
-    await button(second, 'start a new counter').click();
+    await button(second, 'Start a new counter').click();
     await button(second, '0').click();
     await expect(button(second, '1')).toBeVisible();
 

@@ -56,7 +56,7 @@ export async function buildApplication(folder: string, services: string, signali
     'capture.js': blockOf('docs/guides/routing.md', 'js'),
     'boards.tsx': blockOf('docs/guides/routing.md', 'tsx'),
     'options.js': `import { list } from ${JSON.stringify(at('e2e/machine.ts'))};
-      export const options = { machine: list, iceServers: [], webrtc: 'bare', signaling: '${signaling}' };`,
+      export const options = { machine: list, outbox: true, iceServers: [], webrtc: 'bare', signaling: '${signaling}' };`,
     'monitoring.ts': monitoring(`${services}/reports`),
     'main.jsx': main(`${services}/authorize`),
   };

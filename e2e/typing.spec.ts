@@ -2,14 +2,15 @@
  * Types into each framework's film poll, and into the recipe for text fields. A poll needs a shared field "Title", a
  * presence field "Your name", and a status line that lists the names with `.join(', ')`.
  */
-import { readFileSync } from 'node:fs';
 import { svelte } from '@sveltejs/vite-plugin-svelte';
 import vue from '@vitejs/plugin-vue';
 import type { Locator, Page } from 'playwright/test';
 import type { Plugin } from 'vite';
-import { at, serve, type Site } from '../scripts/shared/pages.ts';
+import { serve, type Site } from '../scripts/shared/pages.ts';
 import { folderOf } from './application-folder.ts';
+import { blockOf } from './example.ts';
 import { expect, test } from './fixtures.ts';
+import { untrackedFields } from './untracked-fields.ts';
 
 const titleOf = (page: Page): Locator => page.getByLabel('Title', { exact: true });
 const nameOf = (page: Page): Locator => page.getByLabel('Your name');
@@ -117,14 +118,13 @@ for (const framework of ['react', 'vue', 'svelte']) {
   });
 }
 
-/** Replaces the React poll's script with the recipe, as it is printed. */
-const recipe: Plugin = {
+/** Replaces the React poll's script with code that defines `card`, `LiveTitle` and `DraftTitle`. */
+const fieldsOf = (code: string): Plugin => ({
   name: 'text-field-recipe',
   enforce: 'pre',
   load(id) {
     if (!id.endsWith(`${folderOf('react')}/main.tsx`)) return null;
-    const blocks = readFileSync(at('docs/guides/recipes.md'), 'utf8').split(/^```.*\n/m);
-    return `${blocks.find((block) => block.includes('function DraftTitle'))}
+    return `${code}
       import { openFromUrl } from 'flotilla';
       import { GroupProvider } from 'flotilla/react';
       import { createRoot } from 'react-dom/client';
@@ -132,12 +132,42 @@ const recipe: Plugin = {
         createRoot(document.body.appendChild(document.createElement('div'))).render(
           <GroupProvider group={group}><LiveTitle /><DraftTitle /></GroupProvider>));`;
   },
-};
+});
 
-test("the recipe's draft survives a remote change and a timeout, which both fields report @long", async ({
+test("the recipe's fields keep their caret, and its draft survives a remote change and a reload @long", async ({
   cluster,
 }) => {
+  const recipe = fieldsOf(blockOf('docs/guides/recipes.md', 'tsx', 'function DraftTitle'));
   const site = await serve(folderOf('react'), [recipe, instrumented(folderOf('react'))]);
+  try {
+    const group = await cluster({ members: 2, url: urlOf(site, '&guarded') });
+    const [a, b] = group.members;
+    const live = titleOf(b.page).first();
+    const draft = titleOf(b.page).last();
+    const remote = titleOf(a.page).first();
+    await edit(live);
+    await expect(remote).toHaveValue(edited);
+    await remote.fill('before');
+    await expect(draft).toHaveValue('before');
+    await edit(draft, async () => {
+      await a.evaluate((card) => card.propose({ title: 'theirs' } as never));
+      await expect(live).toHaveValue('theirs');
+    });
+    await b.reload();
+    await expect(draft).toHaveValue(edited);
+    await expect(live).toHaveValue('theirs');
+    await draft.focus();
+    await draft.blur();
+    await expect(remote).toHaveValue(edited);
+  } finally {
+    await site.close();
+  }
+});
+
+test('without a tracker, a draft survives a remote change and a timeout, which both fields report @long', async ({
+  cluster,
+}) => {
+  const site = await serve(folderOf('react'), [fieldsOf(untrackedFields), instrumented(folderOf('react'))]);
   try {
     const group = await cluster({ members: 2, url: urlOf(site) });
     const [a, b] = group.members;
