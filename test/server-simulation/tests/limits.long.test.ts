@@ -34,7 +34,7 @@ test.each<Partial<LimitsRun>>(
     { share: 0.96, hasAccessControl: true },
     { share: 0.96, settings: { ...settings, compaction: { entries: 10_000, trailingEntries: 1000 } } },
     { share: 0.8 },
-    { share: 0.9, settings: { maxGroupBytes: 3e6, maxMemoryBytes: 100_000 } },
+    { share: 0.9, settings: { maxGroupBytes: 4e6, maxMemoryBytes: 100_000 } },
   ]),
 )('K13 a nearly full board is not uploaded after an edit or a load, but dropped above the limit: %j', async (run) => {
   expect(await errorOf({ script: 'nearlyFull', settings, ...run })).toBeNull();

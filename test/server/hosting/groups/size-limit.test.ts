@@ -1,5 +1,6 @@
 /** The verdicts of `SizeLimit` on a server without peers. `limits.long.test.ts` adds the pages. */
 import { expect, test, vi } from 'vitest';
+import { entryBytes } from '../../../../src/core/types.ts';
 import { concatenate } from '../../../../src/encoding/concatenate.ts';
 import { splitIntoChunks } from '../../../../src/machine/snapshot-stream.ts';
 import type { EntryChange } from '../../../../src/server/hosting/catalog/group-index.ts';
@@ -144,4 +145,13 @@ test.each([
   vi.spyOn(size, 'tailBytes', 'get').mockReturnValue(tail);
   size.review({ stored: others, state: others });
   expect(group.control.replica().member.components.snapshots.copies.isRequired).toBe(isRequested);
+});
+
+test('K13 counts only commands as growth of the state', async () => {
+  const { group, size } = await loadGroup(100);
+  const { raft } = group.control.replica().member.components;
+  const log = Array.from({ length: raft.lastIndex }, (_, i) => raft.entryAt(i + 1) ?? expect.unreachable());
+  const commands = log.filter(({ kind }) => kind === 'command');
+  expect(commands.length).toBeLessThan(log.length);
+  expect(size.usage.growth).toBe(commands.reduce((sum, entry) => sum + entryBytes(entry), 0));
 });
