@@ -44,6 +44,9 @@ const manyFields = 32;
 /** V8 stores an object with more fields than this as a hash table, which it cannot copy or list in one step. */
 const maxFastFields = 1020;
 
+/** A shorter array is visited whole, without comparing it to the previous state. */
+const manyElements = 64;
+
 /**
  * A base class whose constructor returns its argument, which lets a subclass add private fields to any existing object.
  */
@@ -66,6 +69,14 @@ interface CanonicalPass {
   /** The ancestors of the value being visited, for detecting cycles and excessive depth. */
   readonly path: object[];
   size: number;
+}
+
+/** The range of an array that must be visited, and the greatest depth and the total size of the elements outside it. */
+interface ChangedRange {
+  readonly start: number;
+  readonly end: number;
+  readonly depth: number;
+  readonly size: number;
 }
 
 /**
@@ -116,10 +127,10 @@ class CanonicalValue extends IdentityBase {
   }
 
   /** Returns the canonical form of `value`, recursively, and adds its size to `pass.size`. See `canonical`. */
-  static visit(value: unknown, pass: CanonicalPass): unknown {
+  static visit(value: unknown, pass: CanonicalPass, previous?: unknown): unknown {
     switch (typeof value) {
       case 'object':
-        return value === null ? value : CanonicalValue.visitObject(value, pass);
+        return value === null ? value : CanonicalValue.visitObject(value, pass, previous);
       case 'string':
         grow(pass, value.length);
         return value;
@@ -132,7 +143,7 @@ class CanonicalValue extends IdentityBase {
     }
   }
 
-  private static visitObject(value: object, pass: CanonicalPass): object {
+  private static visitObject(value: object, pass: CanonicalPass, previous: unknown): object {
     const { path, size } = pass;
     const known = CanonicalValue.markOf(value);
     if (known !== undefined) {
@@ -157,19 +168,19 @@ class CanonicalValue extends IdentityBase {
     if (path.length > maxDepth) throw new NotPlain(tooDeep);
     path.push(value);
     const copy = Array.isArray(value)
-      ? CanonicalValue.visitArray(value, pass, size)
-      : CanonicalValue.visitRecord(value as Fields, pass, size);
+      ? CanonicalValue.visitArray(value, pass, size, previous)
+      : CanonicalValue.visitRecord(value as Fields, pass, size, previous);
     path.pop();
     return Object.freeze(copy);
   }
 
-  private static visitArray(value: readonly unknown[], pass: CanonicalPass, size: number): object {
+  private static visitArray(value: readonly unknown[], pass: CanonicalPass, size: number, previous: unknown): object {
     const copy = pass.origin === 'decoded' ? (value as unknown[]) : copyOfArray(value);
-    CanonicalValue.markContainer(copy, CanonicalValue.visitElements(copy, pass), pass.size - size);
+    CanonicalValue.markContainer(copy, CanonicalValue.visitElements(copy, pass, previous), pass.size - size);
     return copy;
   }
 
-  private static visitRecord(value: Fields, pass: CanonicalPass, size: number): object {
+  private static visitRecord(value: Fields, pass: CanonicalPass, size: number, previous: unknown): object {
     if (pass.origin !== 'decoded') checkRecord(value, pass);
     const copy = pass.origin === 'decoded' ? value : copyOfRecord(value);
     const keys = Object.keys(copy);
@@ -186,7 +197,7 @@ class CanonicalValue extends IdentityBase {
         if (field.#depth > depth) depth = field.#depth;
         continue;
       }
-      const passed = CanonicalValue.visit(field, pass);
+      const passed = CanonicalValue.visit(field, pass, typeof field === 'object' ? childOf(previous, key) : undefined);
       // If `key` is `__proto__`, the copy already has it as an own field, so this does not set the prototype.
       if (passed !== field) copy[key] = passed;
       depth = Math.max(depth, CanonicalValue.depthOf(passed));
@@ -226,17 +237,20 @@ class CanonicalValue extends IdentityBase {
    * hot path for the pages of large tables. It is separate from `visitRecord` because V8 would optimize a shared loop
    * for only one of the two cases.
    */
-  private static visitElements(elements: unknown[], pass: CanonicalPass): number {
-    let depth = 0;
-    let size = elements.length * sizeOfValue;
-    for (let i = 0; i < elements.length; i++) {
+  private static visitElements(elements: unknown[], pass: CanonicalPass, previous: unknown): number {
+    const range = CanonicalValue.changedRange(elements, previous);
+    const start = range?.start ?? 0;
+    const end = range?.end ?? elements.length;
+    let depth = range?.depth ?? 0;
+    let size = (range?.size ?? 0) + (end - start) * sizeOfValue;
+    for (let i = start; i < end; i++) {
       const element = elements[i];
       if (typeof element === 'string') size += element.length;
       else if (typeof element === 'object' && element !== null && #depth in element) {
         size += element.#size;
         if (element.#depth > depth) depth = element.#depth;
       } else if (typeof element !== 'number') {
-        const passed = CanonicalValue.visit(element, pass);
+        const passed = CanonicalValue.visit(element, pass, childOf(previous, i));
         if (passed !== element) elements[i] = passed;
         depth = Math.max(depth, CanonicalValue.depthOf(passed));
       }
@@ -244,6 +258,41 @@ class CanonicalValue extends IdentityBase {
     grow(pass, size);
     return depth;
   }
+
+  /**
+   * Excludes the prefix and the suffix that a long array shares with a canonical one. Returns null if that saves little.
+   * Comparing an element is several times as fast as reading its mark, which V8 looks up among all shapes of objects.
+   */
+  private static changedRange(elements: readonly unknown[], previous: unknown): ChangedRange | null {
+    const { length } = elements;
+    if (length < manyElements || !Array.isArray(previous) || previous.length > 2 * length) return null;
+    const mark = CanonicalValue.markOf(previous);
+    if (mark === undefined) return null;
+    // V8 reads the elements of a frozen array slowly.
+    const old = [...(previous as unknown[])];
+    let start = 0;
+    let end = length;
+    let oldEnd = old.length;
+    while (start < end && start < oldEnd && elements[start] === old[start]) start++;
+    while (start < end && start < oldEnd && elements[end - 1] === old[oldEnd - 1]) {
+      end--;
+      oldEnd--;
+    }
+    if (oldEnd - start > old.length / 2) return null;
+
+    let size = mark.#size;
+    for (let i = start; i < oldEnd; i++) size -= CanonicalValue.sizeOf(old[i]);
+    // The deepest element may have been removed. Usually the first one is as deep, which ends the search.
+    let depth = 0;
+    for (let i = 0; i < old.length && depth < mark.#depth - 1; i++) {
+      if (i < start || i >= oldEnd) depth = Math.max(depth, CanonicalValue.depthOf(old[i]));
+    }
+    return { start, end, depth, size };
+  }
+}
+
+function childOf(value: unknown, key: string | number): unknown {
+  return typeof value === 'object' && value !== null && Object.hasOwn(value, key) ? (value as Fields)[key] : undefined;
 }
 
 function grow(pass: CanonicalPass, size: number): void {
@@ -255,15 +304,16 @@ function grow(pass: CanonicalPass, size: number): void {
  * Returns the canonical form of `value`: an equal, deeply frozen value that is identical on every member. Parts that
  * are already canonical are shared and the rest is copied, so the caller may still mutate the original. Byte arrays
  * cannot be frozen; never write to one in the result.
+ * @param previous the canonical value from which this one was derived. It saves time, and never affects the result.
  * @throws NotPlain if the value is not plain data, is circular, or is too deep or too large
  */
-export function canonical<Value>(value: Value): Value {
-  return CanonicalValue.visit(value, { origin: 'computed', anyRealm: false, path: [], size: 0 }) as Value;
+export function canonical<Value>(value: Value, previous?: unknown): Value {
+  return CanonicalValue.visit(value, { origin: 'computed', anyRealm: false, path: [], size: 0 }, previous) as Value;
 }
 
 /** Like `canonical`, but also accepts the tables of other copies of Flotilla, and converts them. */
-export function canonicalMixed<Value>(value: Value): Value {
-  return CanonicalValue.visit(value, { origin: 'mixed', anyRealm: false, path: [], size: 0 }) as Value;
+export function canonicalMixed<Value>(value: Value, previous?: unknown): Value {
+  return CanonicalValue.visit(value, { origin: 'mixed', anyRealm: false, path: [], size: 0 }, previous) as Value;
 }
 
 /**

@@ -371,7 +371,7 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
     checkPermission(running.may, this.#state, command, context);
     const applied = running.apply(this.#state, command, context);
     if (applied.state === undefined) throw new Error('the machine must return { state, result }, synchronously');
-    const state = running.canonical(applied.state);
+    const state = running.canonical(applied.state, this.#state);
     const result = running.canonical(applied.result);
     const value = result === undefined ? noData : encode(result);
     this.#state = state;
