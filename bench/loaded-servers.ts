@@ -115,11 +115,12 @@ async function freePort(): Promise<number> {
   return port;
 }
 
-/** Starts the server of y-websocket. Its packages load on first use, so that other benchmarks run without them. */
-export async function startYjs(data: string): Promise<LoadedServer> {
-  const require = createRequire(import.meta.url);
-  const { Doc } = require('yjs') as typeof Yjs;
-  const { WebsocketProvider } = require('y-websocket') as YWebsocket;
+const require = createRequire(import.meta.url);
+
+/** Starts the server of y-websocket. */
+export async function startYjsServer(
+  data: string,
+): Promise<Pick<LoadedServer, 'pid' | 'end'> & { readonly url: string }> {
   const script = join(dirname(require.resolve('y-websocket/package.json')), 'bin/server.cjs');
   const port = await freePort();
   const env = { ...process.env, HOST: '127.0.0.1', PORT: String(port), YPERSISTENCE: data };
@@ -129,10 +130,22 @@ export async function startYjs(data: string): Promise<LoadedServer> {
     child.stdout.on('data', (output) => String(output).includes('running at') && resolve(undefined));
     child.once('exit', () => reject(new Error('the y-websocket server did not start')));
   });
+  const end = (): Promise<unknown> => {
+    child.kill('SIGKILL');
+    return exit;
+  };
+  return { url: `ws://127.0.0.1:${port}`, pid: child.pid ?? 0, end };
+}
+
+/** Starts that server for rooms in this process. Its packages load on first use, because few benchmarks need them. */
+export async function startYjs(data: string): Promise<LoadedServer> {
+  const { Doc } = require('yjs') as typeof Yjs;
+  const { WebsocketProvider } = require('y-websocket') as YWebsocket;
+  const { url, ...server } = await startYjsServer(data);
   // Each provider listens for the exit of this process.
   process.setMaxListeners(0);
   return {
-    pid: child.pid ?? 0,
+    ...server,
     async openRoom(number, pages) {
       let frames = 0;
       class CountingSocket extends WebSocket {
@@ -150,7 +163,7 @@ export async function startYjs(data: string): Promise<LoadedServer> {
       const providers: Provider[] = [];
       for (const doc of docs) {
         const options = { WebSocketPolyfill: CountingSocket, disableBc: true };
-        const provider = new WebsocketProvider(`ws://127.0.0.1:${port}`, `room-${number}`, doc, options);
+        const provider = new WebsocketProvider(url, `room-${number}`, doc, options);
         providers.push(provider);
         await new Promise<void>((resolve) => provider.once('synced', resolve));
         doc.getMap().set(keyOf(0), text);
@@ -162,9 +175,5 @@ export async function startYjs(data: string): Promise<LoadedServer> {
       };
     },
     syncedWrites: () => Promise.resolve(0),
-    end() {
-      child.kill('SIGKILL');
-      return exit;
-    },
   };
 }

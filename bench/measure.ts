@@ -37,3 +37,11 @@ export function timed(rounds: number, actions: readonly (() => void)[], roundMs 
   }
   return samples.map((times) => quantile(times, 0.5));
 }
+
+/** Returns the CPU time of all threads in milliseconds. */
+export async function cpuMsOf(work: () => Promise<void> | void): Promise<number> {
+  const before = process.cpuUsage();
+  await work();
+  const { user, system } = process.cpuUsage(before);
+  return (user + system) / 1000;
+}

@@ -5,9 +5,18 @@ import * as Y from 'yjs';
 import { middleOf } from '../../scripts/shared/figures.ts';
 import { joinGroup } from '../../src/node/index.ts';
 import { createTransport } from '../../src/transport/custom/index.ts';
-import { type Measure, type Report, timed } from '../measure.ts';
+import { cpuMsOf, type Measure, type Report, timed } from '../measure.ts';
 import { step } from '../watchdog.ts';
-import { additionsOf, type BoardGroup, cardOf, countCards, editsOf, memberOptions, planOf } from './workload.ts';
+import {
+  additionsOf,
+  type BoardGroup,
+  cardOf,
+  countCards,
+  editsOf,
+  loadYjs,
+  memberOptions,
+  planOf,
+} from './workload.ts';
 
 /** The JIT compiler needs several rounds, because a newcomer runs most of its code only once. */
 const warmUpRounds = 3;
@@ -57,25 +66,10 @@ async function join({ child, invite, cards }: Founder): Promise<Newcomer> {
   return { group, disconnect };
 }
 
-/** Returns the CPU time of all threads in milliseconds. */
-async function cpuMsOf(work: () => Promise<void> | void): Promise<number> {
-  const before = process.cpuUsage();
-  await work();
-  const { user, system } = process.cpuUsage(before);
-  return (user + system) / 1000;
-}
-
 function yjsBoard(cards: number): Y.Doc {
   const doc = new Y.Doc();
   for (const { id, text, to } of additionsOf(cards)) doc.getArray(to).push([new Y.Map(Object.entries({ id, text }))]);
   return doc;
-}
-
-function loadYjs(update: Uint8Array, cards: number): void {
-  const doc = new Y.Doc();
-  Y.applyUpdate(doc, update);
-  const loaded = doc.getArray('todo').toJSON().length + doc.getArray('done').toJSON().length;
-  if (loaded !== cards) throw new Error(`Yjs has ${loaded} cards instead of ${cards}`);
 }
 
 async function measureNewcomer(report: Report, founder: Founder, { warmUps, rounds }: Repeats): Promise<void> {
@@ -91,7 +85,7 @@ async function measureNewcomer(report: Report, founder: Founder, { warmUps, roun
     });
     newcomer?.group.close();
     newcomer?.disconnect();
-    const floor = await cpuMsOf(() => loadYjs(update, cards));
+    const floor = await cpuMsOf(() => loadYjs([update], cards));
     if (round < 0) continue;
     samples.push(sample);
     floors.push(floor);

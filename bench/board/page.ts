@@ -3,12 +3,12 @@
  * browsers, and the sizes take turns, so that background load affects them equally. The baseline is the first size.
  */
 import type { CDPSession, Page } from 'playwright';
-import type { Plugin } from 'vite';
 import { middleOf } from '../../scripts/shared/figures.ts';
 import { flotilla, offline } from '../../src/vite/index.ts';
 import { launch, servePages } from '../browsers.ts';
 import type { Measure, Report } from '../measure.ts';
 import { step, temporaryFolder, wait } from '../watchdog.ts';
+import { asStarter, first, firstText, meterPage, threadMsOf, untilCards, untilShown } from './starter-page.ts';
 import { additionsOf, type BoardGroup, cardOf, type Command, editsOf, planOf } from './workload.ts';
 
 /** Defined by `watched-pages.ts`. The last one is the open board. */
@@ -18,26 +18,6 @@ declare const openedGroups: readonly BoardGroup[];
 const settleMs = 100;
 /** Cheap actions are repeated more often, because their times vary more. */
 const cheapRepeats = 2;
-
-const asStarter: Plugin = {
-  name: 'starter',
-  config: () => ({
-    base: '/',
-    build: { minify: true, chunkSizeWarningLimit: Infinity },
-  }),
-};
-
-/**
- * Makes all calls of `abort()` share one error. While a debugger such as Playwright is attached, Chromium records a
- * detailed stack for each new one, which makes the call over 20 times as slow. dnd-kit makes one for each card.
- */
-const shareAbortError = `{
-  const { abort } = AbortController.prototype;
-  const aborted = AbortSignal.abort().reason;
-  AbortController.prototype.abort = function (reason = aborted) {
-    abort.call(this, reason);
-  };
-}`;
 
 interface OpenBoard {
   readonly cards: number;
@@ -50,23 +30,6 @@ interface OpenBoard {
 
 /** Does something, and resolves when the measured page shows the result. `turn` counts from 0. */
 type Action = (board: OpenBoard, turn: number) => Promise<void>;
-
-/**
- * Waits for an expression to hold, and for the next frame. Playwright's own waits and locators would add work to the
- * measured page that grows with its elements.
- */
-async function untilShown(page: Page, condition: string): Promise<void> {
-  await page.evaluate(`new Promise(function check(done) {
-    if (${condition}) requestAnimationFrame(() => setTimeout(done));
-    else setTimeout(check, 20, done);
-  })`);
-}
-
-const first = (selector: string): string => `document.querySelector('${selector}')`;
-const firstText = (column: string): string => `${first(`[data-column=${column}] .card .text`)}?.textContent`;
-
-const untilCards = (page: Page, cards: number): Promise<void> =>
-  untilShown(page, `${first('.column')} && document.getElementsByClassName('card').length === ${cards}`);
 
 async function click(page: Page, selector: string): Promise<void> {
   await untilShown(page, first(selector));
@@ -91,7 +54,7 @@ async function createBoard(url: string, cards: number): Promise<OpenBoard> {
   const page = await (await launch()).newPage();
   const other = await (await launch()).newPage();
   step(`a page to add ${cards} cards`);
-  await page.addInitScript({ content: shareAbortError });
+  const session = await meterPage(page);
   await page.goto(url, { timeout: 0 });
   await click(page, '.list .primary');
   await untilCards(page, 0);
@@ -99,8 +62,6 @@ async function createBoard(url: string, cards: number): Promise<OpenBoard> {
   await untilCards(page, cards);
   // An idle member takes a snapshot by itself, which would fall into a measurement.
   await page.evaluate(async () => openedGroups.at(-1)?.snapshot({ timeoutMs: Infinity }));
-  const session = await page.context().newCDPSession(page);
-  await session.send('Performance.enable', { timeDomain: 'threadTicks' });
   return { cards, page, session, other };
 }
 
@@ -165,11 +126,6 @@ const offlineChange: Action = async ({ page, cards }, turn) => {
   await queue(page, editsOf(cardOf(0), earlier + 1).slice(earlier));
 };
 
-async function cpuMsOf({ session }: OpenBoard): Promise<number> {
-  const { metrics } = await session.send('Performance.getMetrics');
-  return 1000 * (metrics.find(({ name }) => name === 'ThreadTime')?.value ?? Number.NaN);
-}
-
 /** Runs the actions in turn on each board, and reports their medians. The first turn warms up the JIT compiler. */
 async function measure(report: Report, boards: readonly OpenBoard[], turns: number, actions: Record<string, Action>) {
   const samples: { readonly name: string; readonly cards: number; readonly ms: number }[] = [];
@@ -177,10 +133,10 @@ async function measure(report: Report, boards: readonly OpenBoard[], turns: numb
     for (const board of boards) {
       for (const [name, action] of Object.entries(actions)) {
         step(`${name} with ${board.cards} cards`);
-        const before = await cpuMsOf(board);
+        const before = await threadMsOf(board.session);
         await action(board, turn);
         await wait('the page to settle', settleMs);
-        const ms = (await cpuMsOf(board)) - before;
+        const ms = (await threadMsOf(board.session)) - before;
         if (turn > 0) samples.push({ name, cards: board.cards, ms });
       }
     }

@@ -1,4 +1,5 @@
 /** The starter's state machine, and the cards and changes that all parts of the benchmark use. */
+import * as Y from 'yjs';
 import type { Group } from '../../src/group/group.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import type { MeasureOptions } from '../measure.ts';
@@ -25,7 +26,7 @@ interface Board {
   readonly columns: Readonly<Record<ColumnId, readonly Card[]>>;
 }
 
-type Addition = Card & { readonly op: 'add'; readonly to: ColumnId; readonly before: null };
+export type Addition = Card & { readonly op: 'add'; readonly to: ColumnId; readonly before: null };
 
 export type Command =
   | Addition
@@ -67,3 +68,11 @@ export function editsOf({ id, text }: Card, count: number): Command[] {
 }
 
 export const countCards = ({ columns }: Board): number => Object.values(columns).flat().length;
+
+/** The baseline of an arrival: decodes the updates of a Yjs document, and reads its cards. */
+export function loadYjs(updates: readonly Uint8Array[], cards: number): void {
+  const doc = new Y.Doc();
+  for (const update of updates) Y.applyUpdate(doc, update);
+  const loaded = ['todo', 'doing', 'done'].reduce((sum, column) => sum + doc.getArray(column).toJSON().length, 0);
+  if (loaded !== cards) throw new Error(`Yjs has ${loaded} cards instead of ${cards}`);
+}
