@@ -76,6 +76,16 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     about: "CPU time of the starter's page with 50 to 5,000 cards. Baseline: the smallest board",
     load: async () => (await import('./board/page.ts')).boardPage,
   },
+  'board arrivals': {
+    about: 'CPU time of a newcomer and a returning user after 900 changes, with each kind of server. Baseline: Yjs',
+    missing: missingWorkerd,
+    load: async () => (await import('./board/arrivals.ts')).boardArrivals,
+  },
+  'board page-arrivals': {
+    about: "The same after 600 changes, for the starter's whole page. Baseline: its columns on Yjs",
+    missing: missingWorkerd,
+    load: async () => (await import('./board/page-arrivals.ts')).boardPageArrivals,
+  },
   'board history': {
     about: 'CPU time of a command and long tasks with `history`, at 50 to 5,000 cards. Baseline: without it',
     load: async () => (await import('./board/history.ts')).boardHistory,

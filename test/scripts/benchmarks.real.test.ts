@@ -42,6 +42,8 @@ const expected: Readonly<Record<string, readonly string[]>> = {
   optimistic: ['optimistic.{1,10,100}/floor'],
   'board library': ['board.{2,4}.{newcomer.log/floor,newcomer.snapshot/floor,optimistic-read,offline-change/floor}'],
   'board page': [`board.2.page.${boardActions}`, `board.4.page.${boardActions}/floor`],
+  'board arrivals': ['board.{2,4}.{worker,serve-compacting,serve}.{return,newcomer}{/floor,.replayed}'],
+  'board page-arrivals': ['board.{2,4}.page.{return,newcomer}/floor'],
   'board history': [
     'board.{2,4}.history.{command/floor,command-and-keep/floor,keep}',
     'board.{2,4}.history.{long-tasks,long-tasks.without,keep.longest-task,read.longest-task}',
