@@ -20,13 +20,27 @@ export function checkVoters(healed: LivenessGroup): void {
     const fault = faultOf(healed);
     if (fault !== null) group.fail(...fault);
   }
+  const resignedLists = new Set([resignedIds(healed)]);
+  const watchResignations = (): boolean => {
+    resignedLists.add(resignedIds(healed));
+    return false;
+  };
   // One last change may still be in flight.
-  group.pass(policy.stableMs + 2 * group.electionMs);
+  group.until(watchResignations, policy.stableMs + 2 * group.electionMs);
   const { voters } = group.watcher;
   const before = voters.changes;
-  group.pass(calmFor * group.electionMs);
-  if (voters.changes > before)
-    group.fail('V1', `${voters.changes - before} changes of voters while nothing else changes`);
+  group.until(watchResignations, calmFor * group.electionMs);
+  if (voters.changes === before) return;
+  // A refused sign-out outlasts the faults: its resignation expires after `resignationMs`, and the network can replay
+  // it. Both change who may vote (V10), so the group must settle again.
+  if (resignedLists.size > 1) checkVoters(healed);
+  else group.fail('V1', `${voters.changes - before} changes of voters while nothing else changes`);
+}
+
+/** Lists the members that have really resigned, and that the leader currently counts as signing out. */
+function resignedIds({ group }: LivenessGroup): string {
+  const resignations = group.leader?.member?.components.peerServices.autopilot.resignations;
+  return [...group.watcher.voters.resigned].filter((id) => resignations?.has(id)).join(' ');
 }
 
 function faultOf(healed: LivenessGroup): readonly [string, string] | null {
