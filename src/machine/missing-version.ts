@@ -8,6 +8,7 @@ import type { PersonId } from '../ids.ts';
 import { isExhaustion, reasonOf } from './committed-command.ts';
 import { previousRequired } from './group-version.ts';
 import { type ApplyContext, copyContext, type MachineDefinition } from './machine.ts';
+import { asTrial } from './pinning.ts';
 import { decodeBounded } from './plain-data.ts';
 import { differenceOf } from './plain-difference.ts';
 
@@ -72,7 +73,7 @@ export class MissingVersion {
 /** Returns the result of `run`, or null if it throws. */
 function attempt<Value>(run: () => Value): Value | null {
   try {
-    return run();
+    return asTrial(run);
   } catch (cause) {
     if (isExhaustion(cause)) throw cause;
     return null;

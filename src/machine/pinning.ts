@@ -14,10 +14,11 @@ type Source = Pick<ApplyContext, 'index' | 'wallTime'>;
 let current: { readonly source: Source; random?: Random } | null = null;
 /** Counts the readings of the pinned clock and random numbers. */
 let readings = 0;
-const failures = new WeakSet<object>();
+/** Registered, because another copy of Flotilla may have defined the machine. */
+const failureMark = Symbol.for('flotilla.pinFailure');
 
 /** Returns whether `cause` says that the globals are frozen. The member must halt, because others can pin them. */
-export const isPinFailure = (cause: unknown): cause is RaftError => cause instanceof RaftError && failures.has(cause);
+export const isPinFailure = (cause: unknown): cause is RaftError => cause instanceof RaftError && failureMark in cause;
 
 // A package can keep a replacement beyond the call, so each one falls back to the global.
 function now(): number {
@@ -61,9 +62,7 @@ function replace(owner: object, name: string, value: unknown): () => void {
   const before = Reflect.getOwnPropertyDescriptor(owner, name);
   if (!Reflect.defineProperty(owner, name, { value, writable: true, configurable: before?.configurable ?? true })) {
     const message = 'a `pinned` machine cannot run where `Date` or `Math` is frozen: do not freeze them';
-    const failure = new RaftError('MACHINE_EXHAUSTED', message);
-    failures.add(failure);
-    throw failure;
+    throw Object.defineProperty(new RaftError('MACHINE_EXHAUSTED', message), failureMark, { value: true });
   }
   return () => (before ? Reflect.defineProperty(owner, name, before) : Reflect.deleteProperty(owner, name));
 }
@@ -94,6 +93,17 @@ export function withPins<Value>(source: Source, action: () => Value): Value {
   }
 }
 
+/** Runs an action that other members may skip, and that therefore must not use up the entry's random numbers. */
+export function asTrial<Value>(action: () => Value): Value {
+  const outer = current;
+  current = outer && { source: outer.source };
+  try {
+    return action();
+  } finally {
+    current = outer;
+  }
+}
+
 /**
  * Runs the code of a version that lacks `pinned`, but precedes one that has it. The action is pinned only if a trial
  * reads the clock or a random number. Deterministic code can notice that `Date` is another object, and must keep the
@@ -103,7 +113,7 @@ export function withPins<Value>(source: Source, action: () => Value): Value {
 export function withInheritedPins<Value>(source: Source, action: () => Value, trial: () => unknown = action): Value {
   const before = readings;
   try {
-    withPins(source, trial);
+    asTrial(() => withPins(source, trial));
   } catch (cause) {
     if (isPinFailure(cause)) throw cause;
   }

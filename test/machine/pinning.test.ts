@@ -174,6 +174,15 @@ test('halts where `Date` is frozen, instead of using the real clock', () => {
   expect(globals()).toEqual(before);
 });
 
+test('also halts there if another copy of Flotilla has defined the machine', async () => {
+  vi.resetModules();
+  const copy = await import('../../src/machine/reducer.ts');
+  const machine = copy.defineMachine({ ...rulesOf(() => Date.now()), pinned: true });
+  vi.stubGlobal('Date', Object.freeze(class extends Date {}));
+  const effect = new ReplicatedMachine(machine).apply(commandEntry(machine, 0, { index: 1 }));
+  expect(effect).toMatchObject({ kind: 'cannot-apply', error: { code: 'MACHINE_EXHAUSTED' } });
+});
+
 test('a prediction is pinned, and is certain only if it reads neither global', () => {
   const predict = (read: Read) => {
     const machine = pinned(read);
@@ -231,6 +240,22 @@ describe.each([
     replica.apply(callEntry(encodeUpgrade(next), { index: 2, sequence: 1, session, wallTime }));
     expect(replica.state).toBe(wallTime);
   });
+});
+
+test('adopting a machine as a release keeps the numbers of its earlier versions', () => {
+  const rules = rulesOf(() => Math.random());
+  const first = defineMachine(rules);
+  const second = defineMachine({ ...rules, version: 2, previous: first, pinned: true });
+  const released = defineMachine({ ...rules, ...release(1), previous: second, pinned: true });
+  expect(stateAfter(released, first)).toBe(stateAfter(second, first));
+});
+
+// A replica checks only its first commands, so replicas that have started at different entries would diverge.
+test('the check for a missing version does not move the numbers', () => {
+  const rules = rulesOf(() => Math.random());
+  const first = defineMachine({ ...rules, pinned: true });
+  const second = defineMachine({ ...rules, version: 2, pinned: true, migrateCommand: () => ({ id: Math.random() }) });
+  expect(stateAfter(second, first)).toBe(stateAfter(first));
 });
 
 test('refuses a `pinned` that is not a boolean', () => {
