@@ -369,8 +369,11 @@ export class CommandContext implements ApplyContext {
   }
 }
 
-/** Copies a context, so that a trial does not advance its random number generator. */
-export function copyContext(context: ApplyContext, author: Author | undefined = context.author): ApplyContext {
+/** Copies a context for a trial or a replay. The copy has its own `random`, which starts from the seed. */
+export function copyContext(
+  context: Omit<ApplyContext, 'random'>,
+  author: Author | undefined = context.author,
+): ApplyContext {
   const { time, wallTime, proposer, version, isDue } = context;
   return new CommandContext(context, time, wallTime, proposer, version, author, isDue);
 }

@@ -2,7 +2,13 @@
 import { isTable, Table } from '../../encoding/immutable-sorted-map.ts';
 import { findClonedTable } from '../../machine/cloned-table.ts';
 import { isExhaustion, reasonOf } from '../../machine/committed-command.ts';
-import type { ApplyContext, CommandResult, MachineDefinition, MachineInstance } from '../../machine/machine.ts';
+import {
+  type ApplyContext,
+  type CommandResult,
+  copyContext,
+  type MachineDefinition,
+  type MachineInstance,
+} from '../../machine/machine.ts';
 import { identityHint, nondeterminismHint, withShiftedDate } from '../../nondeterminism.ts';
 import { decodeAt } from '../../machine/pinning.ts';
 import { isDate } from '../../machine/plain-data.ts';
@@ -10,7 +16,6 @@ import { differenceOf } from '../../machine/plain-difference.ts';
 import type { ReducerMachine } from '../../machine/reducer.ts';
 import type { FirstOutcomes } from './first-outcomes.ts';
 import { IdentityCheck, type Outcome } from './identity-check.ts';
-import { freshContext } from './journal.ts';
 
 export type AnyDefinition = MachineDefinition<unknown, unknown, unknown>;
 export type AnyInstance = MachineInstance<unknown, unknown>;
@@ -98,7 +103,7 @@ export class Edition {
     if (this.#tableChecksMs > tableCheckAllowanceMs + (start - this.#loadedAt) / pauseFactor) return;
     const reducer = this.code as ReducerMachine<unknown, unknown, unknown>;
     const problem = findClonedTable(before, decodeAt(reducer, body, context), (...given) =>
-      reducer.apply(...given, freshContext(context)),
+      reducer.apply(...given, copyContext(context)),
     );
     this.#tableChecksMs += Date.now() - start;
     if (problem !== null) this.warn('table', `clones a Table in the command at index ${context.index}, so ${problem}`);
@@ -130,7 +135,7 @@ export class Edition {
     const start = Date.now();
     let path: string | null = '';
     try {
-      withShiftedDate(() => before.apply(body, freshContext(context)));
+      withShiftedDate(() => before.apply(body, copyContext(context)));
       path = differenceOf(before.state, after.state);
     } catch {
       // The first run has accepted the command, so the outcomes differ.

@@ -3,13 +3,12 @@
  * snapshot would restore it. Development mode itself never restores a state, so only production would fail.
  */
 import { reasonOf } from '../../machine/committed-command.ts';
-import type { ApplyContext } from '../../machine/machine.ts';
+import { type ApplyContext, copyContext } from '../../machine/machine.ts';
 import { sizeOf } from '../../machine/plain-data.ts';
 import { differenceOf } from '../../machine/plain-difference.ts';
 import { taggedRelease, withoutTag } from '../../machine/releases/fingerprint.ts';
 import type { Line } from '../../machine/releases/release-instance.ts';
 import type { Rules } from '../../machine/releases/release.ts';
-import { freshContext } from './journal.ts';
 import { type Copied, isEqual, unsharedCopy } from './unshared-copy.ts';
 
 /** What a command has led to. Differences are reported in the order of the fields. */
@@ -67,7 +66,7 @@ export class IdentityCheck {
   #run(state: unknown, body: Uint8Array, context: ApplyContext): Outcome {
     const instance = this.#rules.instanceWith(state);
     try {
-      const { result } = instance.apply(body, freshContext(context));
+      const { result } = instance.apply(body, copyContext(context));
       return { rejection: null, state: instance.state, result };
     } catch (cause) {
       return { rejection: reasonOf(cause), state };

@@ -7,7 +7,7 @@ import { FieldReader } from '../../encoding/field-reader.ts';
 import { decode, encode } from '../../encoding/msgpack.ts';
 import type { PersonId } from '../../ids.ts';
 import { dueContext } from '../../machine/due-entries.ts';
-import { type ApplyContext, CommandContext } from '../../machine/machine.ts';
+import type { ApplyContext } from '../../machine/machine.ts';
 
 /** One input of a machine. A journal starts with `create`. */
 export type Step =
@@ -31,12 +31,6 @@ export function stepsOf(journal: Journal): Step[] {
   const steps: Step[] = [];
   for (let at: Journal | null = journal; at !== null; at = at.before) steps.push(at.step);
   return steps.reverse();
-}
-
-/** Returns a new context with the same values, whose `random` starts from its seed. */
-export function freshContext(context: Omit<ApplyContext, 'random'>): ApplyContext {
-  const { time, wallTime, proposer, version, author, isDue } = context;
-  return new CommandContext(context, time, wallTime, proposer, version, author, isDue);
 }
 
 /** Serializes a journal into snapshot sections, one for each step. */

@@ -1,10 +1,10 @@
 /** A machine instance that replicates a journal of commands, and derives its state from it with the newest code. */
 import type { RaftError } from '../../errors.ts';
 import { isExhaustion, reasonOf } from '../../machine/committed-command.ts';
-import type { ApplyContext, CommandResult, DueSource } from '../../machine/machine.ts';
+import { type ApplyContext, type CommandResult, copyContext, type DueSource } from '../../machine/machine.ts';
 import { Schedule } from '../../machine/schedule.ts';
 import type { AnyInstance, Edition } from './edition.ts';
-import { append, freshContext, type Journal, sectionsOf, stepsOf } from './journal.ts';
+import { append, type Journal, sectionsOf, stepsOf } from './journal.ts';
 
 /** The length of a journal from which a replay is slow enough for a warning. */
 const longJournal = 100_000;
@@ -74,7 +74,7 @@ export class ReplayingInstance implements AnyInstance {
     const derived = derivedFrom(edition, instance);
     for (const step of steps) {
       try {
-        if (step.kind === 'command') replayCommand(derived, step.body, freshContext(step.context), this.#isFork);
+        if (step.kind === 'command') replayCommand(derived, step.body, copyContext(step.context), this.#isFork);
         else upgrade(derived, step.version);
       } catch (cause) {
         if (step.kind !== 'command' && !this.#isFork) edition.skipped(`the upgrade to version ${step.version}`, cause);
@@ -113,7 +113,7 @@ export class ReplayingInstance implements AnyInstance {
 
   apply(body: Uint8Array, given: ApplyContext): CommandResult<unknown> {
     const { edition, instance, schedule } = this.#current();
-    const context = freshContext(given);
+    const context = copyContext(given);
     if (!context.isDue) {
       // A rejected command is journaled too: other code may accept it, on another member or after the next edit.
       this.#journal = append(this.#journal, { kind: 'command', body: new Uint8Array(body), context });
