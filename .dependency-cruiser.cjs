@@ -79,6 +79,7 @@ const contracts = [
   'transport/transport',
   'transport/messages',
   'transport/rate-limit',
+  'transport/refusal-phrases',
   'transport/wire-minors',
 ];
 

@@ -1,6 +1,7 @@
 /** The English end-user sentence for each `Cause`. Sentences start in lower case, so that pages can embed them. */
 import type { BrowserApi } from '../browser-requests.ts';
 import type { StallCause } from '../transport/messages.ts';
+import { refusalPhrases } from '../transport/refusal-phrases.ts';
 import { insecureAddressProblem, noWebRtc, type ServerRefusal, type TurnError } from '../transport/transport.ts';
 import type { Cause } from './cause.ts';
 import type { AbsentMember } from './replica.ts';
@@ -33,7 +34,8 @@ export const refusals: Readonly<Record<ServerRefusal, string>> = {
 export const isRefusal = (code: string): code is ServerRefusal => Object.hasOwn(refusals, code);
 
 /** Matches a Worker's refusals at its daily limits. Their codes are general ones, which every release knows. */
-export const isDailyLimit = (message: string): boolean => /daily quota|maxDailyRequestsPerAddress/.test(message);
+export const isDailyLimit = (message: string): boolean =>
+  message.includes(refusalPhrases.siteQuota) || message.includes(refusalPhrases.addressQuota);
 
 export const describeDailyLimit = (reason: ServerRefusal): string =>
   `${reason === 'address-full' ? 'your network' : 'this site'} has reached its daily limit, which resets at 00:00 UTC`;

@@ -5,6 +5,7 @@
  */
 import { describeDailyLimit, isDailyLimit, isRefusal, refusals } from '../../group/cause-sentences.ts';
 import type { HostingStatus } from '../../group/status.ts';
+import { refusalPhrases } from '../../transport/refusal-phrases.ts';
 
 const maxMessageLength = 300;
 
@@ -42,25 +43,26 @@ function explain({ code, message, userMessage }: Refusal): Explanation | undefin
     case 'deleted':
       return { forUsers: "the site's owner has deleted the group", loss: 'deleted' };
     case 'one-group':
-      if (message.includes('expired')) return { forUsers: 'it has expired, and was replaced', loss: 'deleted' };
+      if (message.includes(refusalPhrases.expired))
+        return { forUsers: 'it has expired, and was replaced', loss: 'deleted' };
       return { forUsers: 'you need an invite link' };
     case 'no-group':
       return lost;
     case 'recovering':
-      if (message.includes('was replaced')) return replaced;
-      if (message.includes('has not restored')) return { ...lost, forUsers: notRestored };
-      if (!message.includes('is recovering the group')) return lost;
+      if (message.includes(refusalPhrases.replaced)) return replaced;
+      if (message.includes(refusalPhrases.notRestored)) return { ...lost, forUsers: notRestored };
+      if (!message.includes(refusalPhrases.recovering)) return lost;
       return { forUsers: 'it has lost its data, and is recovering the group from the newest copy' };
     case 'invalid':
       // Only a server with another key cannot open the request.
-      if (message.includes('not sealed for this server')) return replaced;
+      if (message.includes(refusalPhrases.otherKey)) return replaced;
       return { forUsers: 'it does not accept this group' };
     case 'too-many-groups':
       return { forUsers: 'it has no room for more groups' };
     case 'full':
       if (typeof userMessage === 'string') return { forUsers: userMessage.slice(0, maxMessageLength) };
       // Servers before 0.8 round their sizes up to whole megabytes, so those are left out.
-      if (!message.includes('maxGroupBytes')) return { forUsers: 'it cannot store the group at the moment' };
+      if (!message.includes(refusalPhrases.groupLimit)) return { forUsers: 'it cannot store the group at the moment' };
       return { forUsers: 'the group is too large, so remove some of its content' };
     case 'read-only':
       return { forUsers: 'a user with write access has to open it' };

@@ -18,6 +18,7 @@ import type { GroupReplica } from '../../host/group-replica.ts';
 import { deriveCredentials } from '../../identity/derived-keys.ts';
 import type { GroupId, InviteId, PersonId } from '../../ids.ts';
 import { defaultMemberOptions } from '../../member/member-options.ts';
+import { refusalPhrases } from '../../transport/refusal-phrases.ts';
 import { storedName } from '../hosting/connections/account-links.ts';
 import type { LogOnlyGroup } from '../hosting/groups/leadership.ts';
 import type { ServerDeps } from '../hosting/groups/server-deps.ts';
@@ -48,7 +49,7 @@ export async function join(deps: ServerDeps, name: string, { visitor, body }: Pa
   if (account === null) return ordinaryRoom;
   const request = await openJoinRequest(key, name, body).catch(() => null);
   if (request === null)
-    return invalidRequest("the request was not sealed for this server: check the key in the server's address");
+    return invalidRequest(`the request was ${refusalPhrases.otherKey}: check the key in the server's address`);
   const { user, role } = account;
   if (!isUserId(user) || !isRole(role)) {
     const rule = 'the user id must be well-formed Unicode, and the role at most 40 printable ASCII characters';

@@ -8,6 +8,7 @@ import { openFromPage, type ServerKey } from '../../features/server-client/serve
 import { accessKindOf } from '../../identity/derived-keys.ts';
 import { decodeInvite, type DecodedInvite } from '../../identity/invite.ts';
 import type { PersonId } from '../../ids.ts';
+import { refusalPhrases } from '../../transport/refusal-phrases.ts';
 import { accountAccess } from '../hosting/recovery/recovery-access.ts';
 import type { ServerCore } from '../hosting/server-core.ts';
 import type { ServerDeps } from '../hosting/groups/server-deps.ts';
@@ -56,7 +57,7 @@ export async function keep(
   } catch (error) {
     const isSealed = error instanceof RaftError && error.code === 'INVALID_INVITE';
     return invalidRequest(
-      isSealed ? error.message : "the invite was not sealed for this server: check the key in the server's address",
+      isSealed ? error.message : `the invite was ${refusalPhrases.otherKey}: check the key in the server's address`,
     );
   }
   if (accessKindOf(invite.access) !== 'full')

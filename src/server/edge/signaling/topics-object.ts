@@ -2,6 +2,7 @@
 import { networkOf, type Refusal } from '../../../../signaling-server/admission.ts';
 import type { Connection } from '../../../../signaling-server/connection.ts';
 import { retryAfter } from '../../../../signaling-server/protocol.ts';
+import { refusalPhrases } from '../../../transport/refusal-phrases.ts';
 import { refusedSocket } from '../signaling-socket.ts';
 import { closeSocket, upgradedFor } from '../workers-runtime.ts';
 import type { SignalingConfig } from './config.ts';
@@ -17,7 +18,7 @@ export interface SignalingContext extends SocketContext {
 
 export const overBudget: Refusal = {
   code: 'address-full',
-  message: `this IP address has reached maxDailyRequestsPerAddress; ${retryAfter(60_000)}`,
+  message: `this IP address has reached ${refusalPhrases.addressQuota}; ${retryAfter(60_000)}`,
 };
 
 export class TopicsObject implements SignalingObject {

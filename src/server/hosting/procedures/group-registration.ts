@@ -4,6 +4,7 @@ import { noInviteKey } from '../../../features/access-control/keys/invite-key.ts
 import type { GroupId } from '../../../ids.ts';
 import { deriveTopic } from '../../../identity/derived-keys.ts';
 import { SerialQueue } from '../../../queue.ts';
+import { refusalPhrases } from '../../../transport/refusal-phrases.ts';
 import type { FormerGroup } from '../catalog/former-groups.ts';
 import { backendOwner, isIncomplete } from '../catalog/group-index.ts';
 import { logGroupCount } from '../groups/limit-warnings.ts';
@@ -30,16 +31,19 @@ const otherSecret: KeepRefusal = {
   code: 'invalid',
   message: 'this server already hosts this group id with a different secret',
 };
-const replaced: KeepRefusal = { code: 'one-group', message: 'it has expired, and a new group has taken its namespace' };
+const replaced: KeepRefusal = {
+  code: 'one-group',
+  message: `it has ${refusalPhrases.expired}, and a new group has taken its namespace`,
+};
 const noMemory: KeepRefusal = {
   code: 'unavailable',
   message: 'it has too many groups open at the moment, and continues when others close',
 };
-const awaited = 'the server has lost its data, and its operator has not restored the backup yet';
+const awaited = `the server has lost its data, and its operator ${refusalPhrases.notRestored} the backup yet`;
 const lost =
-  'the server has lost or deleted its copy, and is recovering the group from the newest one that it can find';
+  'the server has lost or deleted its copy, ' + `and ${refusalPhrases.recovering} from the newest one that it can find`;
 const needsOperator = 'the server was restored from an incomplete backup, and its operator has to recover the group';
-const unknown = 'it has lost its data or was replaced, and the group needs a recovery';
+const unknown = `it has lost its data or ${refusalPhrases.replaced}, and the group needs a recovery`;
 const oneGroup = "the application's backend has created the only group of this namespace: join it with an invite";
 const rolledBack = 'its copy was cloned or rolled back, and its operator has to recover the group';
 
