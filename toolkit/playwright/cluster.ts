@@ -9,12 +9,12 @@ import {
   bandwidthOf,
   Cluster,
   type ClusterServer,
-  namesOf,
   type PathFault,
   type Undo,
 } from '../testing/cluster.ts';
 import type { LinkFaults } from '../testing/faulty-link.ts';
 import { Interruptions } from '../testing/interruptions.ts';
+import { namesOf } from '../testing/member-queries.ts';
 import { PageErrors } from './page-errors.ts';
 import { timelineOf } from '../testing/timeline.ts';
 import { voterOptionValidators } from '../testing/voter-options.ts';

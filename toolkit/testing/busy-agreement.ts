@@ -14,12 +14,12 @@ export const quietWaitsMs = {
 
 const readTimeoutMs = 5000;
 
-interface Reader {
+export interface Reader {
   readonly name: string;
   read(options: { readonly timeoutMs: number }): Promise<unknown>;
 }
 
-interface View {
+export interface View {
   readonly applied: Index;
   readonly state: unknown;
 }

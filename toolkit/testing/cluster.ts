@@ -9,27 +9,11 @@ import type { Index } from '../../src/core/types.ts';
 import type { GroupMetrics } from '../../src/group/metrics.ts';
 import type { CommandOptions } from '../../src/group/proposing.ts';
 import type { GroupStatus } from '../../src/group/status.ts';
-import { isLogOnly } from '../../src/machine/log-command.ts';
 import { defaultVoterPolicy, type VoterPolicy } from '../../src/member/member-options.ts';
-import { BusyAgreement } from './busy-agreement.ts';
-import { haveSameContent } from './difference.ts';
-import {
-  describePhase,
-  explainDisagreement,
-  type Halt,
-  lastingHalts,
-  type MemberReport,
-  reloadGraceMs,
-} from './disagreement.ts';
+import { Convergence } from './convergence.ts';
+import { describePhase, type Halt } from './disagreement.ts';
 import { withEvidence } from './evidence.ts';
-
-/** How long a failed wait collects the members' states, in milliseconds. */
-const reportTimeoutMs = 5000;
-
-/** How long `untilConverged` waits for a change of voters once the members agree, in milliseconds. */
-const voterChangeMs = 10_000;
-/** How long of that it waits for the leader to notice a closed voter. A crashed one stays connected for longer. */
-const departureMs = 500;
+import { answers, namesOf, serversIn } from './member-queries.ts';
 
 /** An injected fault. It stays active until it is undone. */
 export interface Fault {
@@ -158,10 +142,6 @@ export function votersAmong(members: number, policy: Partial<VoterPolicy> = {}):
   const { voters = defaultVoterPolicy.voters, votersOfTwo = defaultVoterPolicy.votersOfTwo } = policy;
   return members <= 2 ? Math.min(members, voters, votersOfTwo) : Math.min(voters, members - 1 + (members % 2));
 }
-
-/** Returns the members that only store the log: servers and always-on members. */
-const serversIn = ({ member }: GroupStatus): GroupStatus['member']['members'] =>
-  member.members.filter(({ machineVersion }) => isLogOnly(machineVersion));
 
 /** Returns whether the group's server is one of its members. */
 const isHosted = (status: GroupStatus): boolean => status.server !== undefined && serversIn(status).length > 0;
@@ -431,71 +411,19 @@ export abstract class Cluster<
    * change of voters is due, it also waits up to 10 s for that, but never fails because of it.
    * @throws Error on timeout, or once a member has halted permanently. It names the first difference in the states.
    */
-  async untilConverged(options: WaitOptions = {}): Promise<void> {
-    const { timeoutMs = this.timeoutMs, quietWaitMs } = options;
-    const among = this.#awake;
-    const viewOf = (member: Member): Promise<AppliedState<State>> => this.appliedStateOf(member);
-    const busy =
-      quietWaitMs && new BusyAgreement({ members: among, viewOf, now: () => this.monotonicMs(), quietWaitMs });
-    const end = this.monotonicMs() + timeoutMs;
-    const wait = { isHopeless: false, isChangeDue: false, hopefulAt: this.monotonicMs() };
-    const hasEnded = await this.poll(async () => {
-      const statuses = await answers(among, (member) => this.statusOf(member));
-      wait.isChangeDue =
-        statuses !== null && (statuses.some(isVoterChangeDue) || this.#hasUnnoticedDeparture(statuses));
-      if (statuses !== null && (await this.#agree(among, statuses))) return true;
-      if (statuses !== null && busy && (await busy.holds(statuses))) return true;
-      if (lastingHalts(statuses ?? []).every((halt) => this.mayBeReloaded(halt))) wait.hopefulAt = this.monotonicMs();
-      wait.isHopeless = this.monotonicMs() - wait.hopefulAt > reloadGraceMs;
-      return wait.isHopeless;
-    }, timeoutMs);
-    if (hasEnded && !wait.isHopeless) {
-      const restMs = Math.min(voterChangeMs, end - this.monotonicMs());
-      if (wait.isChangeDue && options.ignoresVoters !== true) await this.#awaitVoterChanges(restMs);
-      return;
-    }
-    const names = namesOf(among);
-    const title = hasEnded ? `${names} cannot agree` : `timed out after ${timeoutMs} ms waiting until ${names} agree`;
-    const members = await this.#reports(among);
-    const error = new Error([title, ...explainDisagreement(members), await this.describe()].join('\n\n'));
-    throw withEvidence(error, 'states.txt', { members });
-  }
-
-  /** Waits until the due changes of voters are applied. A fault may block them, so running out of time is no error. */
-  async #awaitVoterChanges(timeoutMs: number): Promise<void> {
-    const noticedBy = this.monotonicMs() + departureMs;
-    await this.poll(async () => {
-      const among = this.#awake;
-      const statuses = await answers(among, (member) => this.statusOf(member));
-      if (statuses === null || statuses.some(isVoterChangeDue)) return false;
-      if (this.monotonicMs() < noticedBy && this.#hasUnnoticedDeparture(statuses)) return false;
-      return this.#agree(among, statuses);
-    }, timeoutMs);
-  }
-
-  /** Returns whether a member is closed, and the leader is still connected to a voting page that is not running. */
-  #hasUnnoticedDeparture(statuses: readonly GroupStatus[]): boolean {
-    const leader = statuses.find(({ member }) => member.role === 'leader');
-    if (leader === undefined || this.members.every(({ isOpen }) => isOpen)) return false;
-    const running = new Set([...statuses.map(({ member }) => member), ...serversIn(leader)].map(({ id }) => id));
-    return leader.member.members.some(({ id, kind, connected }) => kind === 'voter' && connected && !running.has(id));
-  }
-
-  async #agree(among: readonly Member[], statuses: readonly GroupStatus[]): Promise<boolean> {
-    if (statuses.some(({ member }) => member.applied !== member.lastIndex)) return false;
-    const states = await answers(among, (member) => this.appliedStateOf(member));
-    return states?.every((state) => haveSameContent(state, states[0])) === true;
-  }
-
-  /** Returns the status and state of each member that responds in time. */
-  async #reports(among: readonly Member[]): Promise<readonly MemberReport[]> {
-    const reports: (MemberReport | null)[] = among.map(() => null);
-    const ask = async (member: Member, place: number): Promise<void> => {
-      const { state } = await this.appliedStateOf(member);
-      reports[place] = { name: member.name, state, status: await this.statusOf(member) };
-    };
-    await this.poll(() => Promise.allSettled(among.map(ask)).then(() => true), reportTimeoutMs);
-    return reports.filter((report) => report !== null);
+  untilConverged(options: WaitOptions = {}): Promise<void> {
+    const convergence = new Convergence<Member>({
+      members: this.members,
+      timeoutMs: this.timeoutMs,
+      awake: () => this.#awake,
+      statusOf: (member) => this.statusOf(member),
+      appliedStateOf: (member) => this.appliedStateOf(member),
+      poll: (holds, timeoutMs) => this.poll(holds, timeoutMs),
+      monotonicMs: () => this.monotonicMs(),
+      mayBeReloaded: (halt) => this.mayBeReloaded(halt),
+      describe: () => this.describe(),
+    });
+    return convergence.wait(options);
   }
 
   /**
@@ -545,11 +473,6 @@ export abstract class Cluster<
   }
 }
 
-/** Returns whether a leader has decided on a change of voters. It reaches the log only a round trip later (V12). */
-function isVoterChangeDue({ member }: GroupStatus): boolean {
-  return member.role === 'leader' && member.autopilot?.isChangeDue === true;
-}
-
 /** Returns whether there are members, and all are in contact with the same server as their leader. */
 function followServer(statuses: readonly GroupStatus[]): boolean {
   const [first] = statuses;
@@ -560,22 +483,6 @@ function followServer(statuses: readonly GroupStatus[]): boolean {
   );
 }
 
-export function namesOf(members: readonly { readonly name: string }[]): string {
-  return members.map(({ name }) => name).join(' ');
-}
-
 function between<Member>(one: Member, other: Member): (from: Member, to: Member) => boolean {
   return (from, to) => (from === one && to === other) || (from === other && to === one);
-}
-
-/** Calls `ask` for every member. Resolves with null if any call fails, for example because a page has just closed. */
-async function answers<Member, Answer>(
-  members: readonly Member[],
-  ask: (member: Member) => Promise<Answer>,
-): Promise<readonly Answer[] | null> {
-  try {
-    return await Promise.all(members.map(ask));
-  } catch {
-    return null;
-  }
 }
