@@ -128,8 +128,7 @@ class FieldDrafts implements Drafts {
 
   /** A halted or stopped group has a stale state, which must not decide that a draft can go. */
   get #isBlocked(): boolean {
-    const { stopped, member } = this.#context.group.status();
-    return stopped !== null || member.halted !== null;
+    return blockingError(this.#context) !== null;
   }
 
   /** Returns null if there is nothing to save, and undefined if the application's callback has failed. */

@@ -1,17 +1,7 @@
 /** Validates the options of `trackSync` and `explainFailure`, and merges those of several calls. */
-import {
-  callOptions,
-  flag,
-  text,
-  validateFunction,
-  validateObject,
-  validator,
-  type Validator,
-  type Validators,
-} from '../arguments.ts';
+import { callOptions, flag, text, validateFunction, validateObject, validator, type Validator } from '../arguments.ts';
 import type { SomeOptions } from './context.ts';
 import { textsOf } from './texts.ts';
-import type { SyncPageOptions } from './types.ts';
 
 const isString = (given: unknown): boolean => typeof given === 'string';
 
@@ -34,17 +24,6 @@ const validateTexts: Validator = (given, name) => {
   return callOptions<Record<string, unknown>>(Object.fromEntries(validators))(given, name);
 };
 
-/** A function, so that a bundler drops the validators from a page that tracks nothing. */
-function pageValidators(): Validators<SyncPageOptions> {
-  return {
-    noun: text(100),
-    texts: validateTexts,
-    reopen: validateFunction,
-    checkForUpdate: validator('an address or a function', (given) => isString(given) || typeof given === 'function'),
-    canReload: validateFunction,
-  };
-}
-
 /**
  * Returns a validated copy. `explainFailure` accepts all of these too, so that one object can serve both calls.
  * @throws RaftError INVALID_ARGUMENT
@@ -52,7 +31,11 @@ function pageValidators(): Validators<SyncPageOptions> {
 export function validateSyncOptions(given: SomeOptions): SomeOptions {
   type DraftOptions = NonNullable<SomeOptions['drafts']>;
   const validate = callOptions<SomeOptions>({
-    ...pageValidators(),
+    noun: text(100),
+    texts: validateTexts,
+    reopen: validateFunction,
+    checkForUpdate: validator('an address or a function', (given) => isString(given) || typeof given === 'function'),
+    canReload: validateFunction,
     describe: validateFunction,
     retry: validateFunction,
     onResult: validateFunction,

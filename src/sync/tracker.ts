@@ -6,6 +6,7 @@ import type { Changes, Drafts, SomeGroup, SomeOptions, SyncContext, Updates } fr
 import { createContext, withOwnSignal } from './create-context.ts';
 import { createDrafts } from './drafts.ts';
 import type { SyncEnvironment } from './environment.ts';
+import { blockingError } from './kept-rows.ts';
 import { LostWork } from './lost-work.ts';
 import { mergeOptions, validateSyncOptions } from './options.ts';
 import { ReplayWatch } from './replay-watch.ts';
@@ -84,7 +85,7 @@ class Tracker implements StatusSource {
   }
 
   reconcile(hasSubscriber: boolean): void {
-    const error = this.#blockingError;
+    const error = blockingError(this.#context);
     if (error === null) {
       const parts = [this.#changes, this.#drafts, this.#upgrading, this.#lost, this.#size, this.#replay];
       for (const part of parts) part.reconcile();
@@ -93,7 +94,7 @@ class Tracker implements StatusSource {
   }
 
   compute(): SyncStatus {
-    const error = this.#blockingError;
+    const error = blockingError(this.#context);
     if (error !== null) return this.#blockedBy(error);
     const { state, text } = this.#summary();
     const line = { id: 'status', kind: 'status', text, actions: waysOut(this.#context, this.#updates) };
@@ -107,11 +108,6 @@ class Tracker implements StatusSource {
     if (error.code !== 'UPGRADE_REQUIRED') return status;
     const waiting = this.#changes.notices().filter(({ kind }) => kind === 'waiting');
     return { ...status, notices: [...status.notices, ...waiting] };
-  }
-
-  get #blockingError(): RaftError | null {
-    const { stopped, member } = this.#context.group.status();
-    return stopped ?? member.halted ?? null;
   }
 
   #summary(): { readonly state: SyncStatus['state']; readonly text: string } {
