@@ -99,7 +99,8 @@ class TrackedChanges implements Changes {
     return {
       settling: this.#review.count + this.#import.missing.length + this.#unaccounted + this.#justLeftOtherTabs(),
       waiting: kinds.filter((kind) => kind === 'waiting').length,
-      refused: kinds.filter((kind) => kind === 'refused').length + (isRefusalShown ? 1 : 0),
+      refused: kinds.filter((kind) => kind === 'refused').length,
+      reported: isRefusalShown ? 1 : 0,
     };
   }
 

@@ -96,8 +96,8 @@ export interface Sent extends Submitted<unknown> {
 export interface Changes extends Part {
   /** False until the kept rows have been read. */
   readonly isLoaded: boolean;
-  /** `settling` counts the failures that await their review. `refused` includes a reported refusal. */
-  counts(): { readonly settling: number; readonly waiting: number; readonly refused: number };
+  /** `settling` counts the failures that await their review. `reported` is 1 while an immediate refusal is shown. */
+  counts(): Readonly<Record<'settling' | 'waiting' | 'refused' | 'reported', number>>;
   /** The notices of the kinds `waiting`, `refused`, `result` and `error`. */
   notices(): readonly SyncNotice[];
   send(command: unknown, options?: SubmitOptions): Sent;

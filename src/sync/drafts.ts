@@ -4,7 +4,7 @@ import { RaftError } from '../errors.ts';
 import type { Changes, Drafts, Sent, SyncContext } from './context.ts';
 import { DraftStore, type StoredDraft } from './draft-store.ts';
 import type { PageEvent } from './environment.ts';
-import { blockingError } from './kept-rows.ts';
+import { blockingError, checksumOf } from './kept-rows.ts';
 import type { Draft, SubmitOptions, Submitted } from './types.ts';
 
 /** How long a page that is closing may need to release its locks. */
@@ -233,7 +233,7 @@ class FieldDrafts implements Drafts {
 
   #keep(draft: StoredDraft, command: unknown, error: RaftError): void {
     // A crash can bring back a draft that was kept. If the user then types on, that is another change.
-    const id = `draft.${draft.id}.${draft.index}.${draft.text.length}`;
+    const id = `draft.${draft.id}.${draft.index}.${checksumOf(draft.text)}`;
     void this.#handOver(draft, this.#changes.keep(id, command, draft.text, error));
   }
 

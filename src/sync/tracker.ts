@@ -124,15 +124,17 @@ class Tracker implements StatusSource {
 
   #unsaved(): UnsavedCounts {
     const { group, environment } = this.#context;
-    const { settling, waiting, refused } = this.#changes.counts();
+    const { settling, waiting, refused, reported } = this.#changes.counts();
+    const fields = this.#drafts.count() + environment.fields.count();
     const { strandedCommands } = group.versions;
     return {
       pending: group.pending.length + settling,
       elsewhere: Math.max(0, group.pendingInOtherTabs.getSnapshot() - strandedCommands),
       waiting: waiting + strandedCommands,
-      refused,
+      // An immediate refusal leaves the text in its field, where it is counted already.
+      refused: fields > 0 ? refused : refused + reported,
       lost: this.#lost.count(),
-      fields: this.#drafts.count() + environment.fields.count(),
+      fields,
     };
   }
 

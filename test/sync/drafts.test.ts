@@ -106,6 +106,43 @@ test('a refused draft stays in its field, unless that has changed meanwhile', as
   expect(browser.storedDrafts()).toEqual([]);
 });
 
+test('the status line counts a refused text once', async () => {
+  const tab = await browser.open();
+  const line = (): string | undefined => tab.sync.getSnapshot().notices[0]?.text;
+  tab.sync.submit(['title', 'Too long']);
+  expect(line()).toBe('You have 1 unsaved change to review');
+  tab.page.setEditedFields(1);
+  expect(line()).toBe('You have unsaved text in a field');
+  tab.page.setEditedFields(0);
+  title(tab).type('Too long');
+  title(tab).save();
+  expect(line()).toBe('You have unsaved text in a field');
+});
+
+test('keeps the correction of a refused draft that a crash has brought back', async () => {
+  const options: Parameters<NoteBrowser['open']>[1] = {
+    drafts: { command: () => ['title', 'Too long'], value: (field, state) => state[field] },
+  };
+  const { group } = await browser.open();
+  const first = await browser.open(undefined, options);
+  title(first).type('At');
+  await browser.tabs.outcome(group.propose(['title', 'Other']));
+  await settle();
+  title(first).type('At 5');
+  const flushed = [...browser.pages.stored];
+  title(first).save();
+  await settle();
+  first.crash();
+  // Browsers write `localStorage` lazily, so the draft's deletion can be lost.
+  for (const [key, value] of flushed) browser.pages.stored.set(key, value);
+
+  const second = await browser.open(undefined, options);
+  title(second).type('At 6');
+  title(second).save();
+  await settle();
+  expect(noticesOf(second)).toMatchObject([{ quote: 'At 5' }, { quote: 'At 6' }]);
+});
+
 test.each([[['title', 'Half'] as const], [null]])(
   'lists the draft of a removed item unsent, with the command %j',
   async (command) => {
