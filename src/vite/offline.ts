@@ -33,6 +33,9 @@ const manifestFile = 'build-manifest.json';
 
 const registrationId = '/@flotilla/offline';
 
+const frameworkAdvice =
+  'If your framework renders its pages, as SvelteKit and Nuxt do, use its own service worker instead.';
+
 const assetsFolder = ({ build }: SiteConfig): string => posix.join(build.assetsDir, './');
 
 const isPageBuild = (_: unknown, run: { readonly command: string; readonly isSsrBuild?: boolean }): boolean =>
@@ -41,7 +44,10 @@ const isPageBuild = (_: unknown, run: { readonly command: string; readonly isSsr
 function refuseUnfitSite(config: SiteConfig): void {
   const { base, publicDir } = config;
   if (!/^\/(?!\/)/.test(base)) {
-    throw new Refusal(`offline() needs the site's path as Vite's \`base\`, such as "/" or "/app/", not "${base}".`);
+    throw new Refusal(
+      `offline() needs the site's path as Vite's \`base\`, such as "/" or "/app/", not "${base}".`,
+      frameworkAdvice,
+    );
   }
   if (assetsFolder(config) === './') throw new Refusal('offline() needs a folder as `build.assetsDir`.');
   const ownWorker = join(publicDir, workerFile);
@@ -69,10 +75,7 @@ function manifestOf(bundle: Bundle, folder: string): string {
     return built?.type === 'chunk' && built.isEntry && html.includes(`${name}"></script>`);
   });
   if (file === undefined) {
-    throw new Refusal(
-      `offline() needs a build with an index.html whose script is in ${folder}.`,
-      'If your framework renders its pages, as SvelteKit and Nuxt do, use its own service worker instead.',
-    );
+    throw new Refusal(`offline() needs a build with an index.html whose script is in ${folder}.`, frameworkAdvice);
   }
   return JSON.stringify({ 'index.html': { file, assets } });
 }

@@ -50,6 +50,7 @@ test("refuses to replace the project's own service worker", async () => {
 
 test.each<[string, InlineConfig]>([
   ['`base`', { base: './' }],
+  ['SvelteKit', { base: './' }],
   ['`base`', { base: 'https://cdn.example/' }],
   ['`build.assetsDir`', { build: { assetsDir: '' } }],
   ['[hash]', { build: { rolldownOptions: { output: { entryFileNames: 'assets/[name].js' } } } }],
