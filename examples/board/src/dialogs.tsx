@@ -92,8 +92,8 @@ function ConfirmLeave({ id }: { id: GroupId }) {
   return (
     <>
       <p>
-        This deletes the board from this browser. You can come back by its link only if somebody else has the board. If
-        this browser has the only copy, you are asked once more.
+        This deletes the board from this browser, with any unsaved text in its fields. You can come back by its link
+        only if somebody else has the board. If this browser has the only copy, you are asked once more.
       </p>
       {error !== undefined && <p role="alert">{sentenceOf(error)}</p>}
       <button className="danger" onClick={leave} disabled={isLeaving}>
