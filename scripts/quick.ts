@@ -8,7 +8,8 @@ import { runStep, type Step } from './steps.ts';
 const help = `Usage: npm run quick -- [--since COMMIT]
 
 Checks the types and the lint rules of all code. For each changed or new file, runs the unit tests that import it most
-directly, and those in the folder of test/ that mirrors its folder. Browser tests are left to npm test.
+directly, and those in the folder of test/ that mirrors its folder. Browser tests are left to npm test, and
+.long and .real tests to .ci/run, unless they have changed themselves.
 
   --since COMMIT  the commit to compare the working tree with (default HEAD)`;
 

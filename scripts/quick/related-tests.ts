@@ -56,7 +56,7 @@ function mirroringTests(path: string, sources: Sources): string[] {
   return [...sources.keys()].filter((file) => isShortTest(file) && posix.dirname(file) === folder);
 }
 
-/** Returns the test files for the changed paths, sorted. A long test is selected only if it has changed itself. */
+/** Returns the test files for the changed paths, sorted. A change of code selects no long test but itself. */
 export function relatedTests(changed: readonly string[], sources: Sources): string[] {
   const importers = importersIn(sources);
   const tests = changed.flatMap((path) => {
