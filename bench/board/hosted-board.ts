@@ -81,7 +81,9 @@ export class HostedBoard {
     for (let attempt = 0; attempt < 5; attempt++) {
       const { entries } = await this.visit(await newBrowser());
       if (entries < batch) return;
-      await this.change(Math.max(1, snapshotInterval - entries));
+      // The server copies the writer's newest snapshot, so one visit must end shortly before that.
+      await this.change(Math.max(1, snapshotInterval - entries - batch / 2));
+      await this.change(batch / 2);
     }
     throw new Error(`the server does not compact its log every ${snapshotInterval} entries`);
   }
@@ -136,6 +138,7 @@ export class HostedBoard {
       for (const command of some) this.doc.transact(() => this.#applyToYjs(command));
       await Promise.all(some.map((command) => group.propose(command, { timeoutMs: Infinity })));
     }
+    await group.snapshot({ timeoutMs: Infinity });
     await wait('the server to compact its log', lingerMs);
   }
 
