@@ -260,7 +260,7 @@ class CanonicalValue extends IdentityBase {
   }
 
   /**
-   * Excludes the prefix and the suffix that a long array shares with a canonical one. Returns null if that saves little.
+   * Excludes the prefix and the suffix that a long array shares with a canonical one. Null if that saves little.
    * Comparing an element is several times as fast as reading its mark, which V8 looks up among all shapes of objects.
    */
   private static changedRange(elements: readonly unknown[], previous: unknown): ChangedRange | null {

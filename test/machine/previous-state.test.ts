@@ -1,4 +1,4 @@
-/** `canonical` uses the previous state to skip elements. Sizes and depths decide rejections, so they must not change. */
+/** `canonical` uses the previous state to skip elements. Sizes and depths decide rejections, and must not change. */
 import { expect, test } from 'vitest';
 import { type Random, seededRandom } from '../../src/core/random.ts';
 import { Table } from '../../src/encoding/immutable-sorted-map.ts';
