@@ -68,6 +68,11 @@ export interface CommandPolicy {
    * @returns the result, and its encoding for the session table
    */
   applySystem(body: Uint8Array, author: Author, at: Moment, proof: Proof): { result: unknown; value: Uint8Array };
+  /**
+   * Returns whether the library proposes this system command by itself, so that it is no user's work.
+   * @throws Error if it is malformed
+   */
+  isAutomatic?(body: Uint8Array): boolean;
   /** Encodes the policy's state. Returns null if there is none, and the snapshot then keeps its older format. */
   snapshot(): Uint8Array | null;
   /** Whether `restore` is supported. If not, the member halts at a snapshot that contains the state of a policy. */

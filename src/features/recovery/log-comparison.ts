@@ -1,16 +1,40 @@
 /** Finds the commands that a member lacks in comparison with the cloned or recovered replica that it replaces (I4). */
 import type { Entry } from '../../core/types.ts';
-import { decodeCommand, type SessionId } from '../../machine/log-command.ts';
+import type { CommandPolicy } from '../../machine/command-policy.ts';
+import { decodeCommand, decodePayload, type SessionId } from '../../machine/log-command.ts';
 import { isUnapplied } from '../../machine/replicated-machine.ts';
 import type { LogEntry, LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
-import { missingIds, proposalIn } from '../../machine/command-ids.ts';
+import { type History, missingIds, proposalIn } from '../../machine/command-ids.ts';
 import type { LostEntries } from '../../storage/retained-log.ts';
 
 /** Returns how far a member has applied its log. */
 export function progressOf({ appliedIndex, savedCommit, components }: Member<unknown, never, unknown>): LogProgress {
   const { machine } = components;
   return { applied: appliedIndex, commit: Math.max(savedCommit, appliedIndex), sessions: machine.sessionProgress };
+}
+
+/** Each side of a split has such entries, even if nobody has written there. */
+function isAutomatic(entry: Entry, policy: CommandPolicy): boolean {
+  const proposal = proposalIn(entry);
+  try {
+    const payload = proposal && decodePayload(proposal.payload);
+    return payload?.kind === 'access-control' && policy.isAutomatic?.(payload.body) === true;
+  } catch {
+    return false;
+  }
+}
+
+/** Returns whether a history still has an entry for each proposal after those that `lastOf` returns. */
+function hasAllMissing({ sessions, entries }: History, lastOf: (session: SessionId) => number): boolean {
+  const logged = new Set(
+    entries.flatMap((entry) => proposalIn(entry) ?? []).map((it) => `${it.session}#${it.sequence}`),
+  );
+  // Compaction removes a prefix of the log, so a session that has its first missing proposal has the later ones too.
+  return sessions.every(([session, last]) => {
+    const firstMissing = lastOf(session as SessionId) + 1;
+    return firstMissing > last || logged.has(`${session}#${firstMissing}`);
+  });
 }
 
 /**
@@ -31,8 +55,10 @@ function missingCommands<Command>(
     entry.index <= other.applied &&
     isUnapplied(entry, (session) => sessions.get(session) ?? 0) &&
     machine.commandOf(entry) === null;
-  const missing = entries.filter((entry) => isUnapplied(entry, lastOf) && !isUnrecorded(entry));
-  if (missing.length === 0 && other.sessions.every(([session, last]) => last <= lastOf(session))) return null;
+  const isLost = (entry: Entry): boolean =>
+    isUnapplied(entry, lastOf) && !isUnrecorded(entry) && !isAutomatic(entry, machine.policy);
+  const missing = entries.filter(isLost);
+  if (missing.length === 0 && hasAllMissing({ sessions: other.sessions, entries }, lastOf)) return null;
   return missing.map((entry) => {
     const { index, term } = entry;
     return { index, term, committed: index <= other.commit, command: machine.commandOf(entry) };
@@ -61,14 +87,7 @@ export function lostEntries(
   entries: readonly Entry[],
   missing: readonly LogEntry<unknown>[],
 ): LostEntries {
-  const logged = new Set(
-    entries.flatMap((entry) => proposalIn(entry) ?? []).map((it) => `${it.session}#${it.sequence}`),
-  );
-  // Compaction removes a prefix of the log, so a session that has its first missing proposal has the later ones too.
-  const isComplete = sessions.every(([session, last]) => {
-    const firstMissing = machine.lastOf(session as SessionId) + 1;
-    return firstMissing > last || logged.has(`${session}#${firstMissing}`);
-  });
+  const isComplete = hasAllMissing({ sessions, entries }, (session) => machine.lastOf(session));
   // This includes commands that the running code cannot decode, as after a rollback. A later deployment can list them.
   const missingIndexes = new Set(missing.map(({ index }) => index));
   const lost = entries.filter((entry) => missingIndexes.has(entry.index) && hasCommand(entry));

@@ -150,3 +150,31 @@ test('P14 a browser that has stepped down still knows a demotion that the recove
   await tabs.pass(10_000);
   expect([creator.group.state.join(), creator.group.split]).toEqual(['shared,last', null]);
 });
+
+test.each([
+  { lost: 'nothing', reported: [] },
+  { lost: 'a command', reported: [['mine']] },
+  { lost: 'a demotion', reported: [[null]] },
+])("I4 a side that yields and loses $lost does not report its recovery's own entries", async ({ lost, reported }) => {
+  const { world, tabs, ann, ben, evesId } = await owners();
+  for (const user of [ann, ben]) {
+    await tabs.outcome((await user.open()).recover({ acceptDataLoss: true }));
+    await user.open();
+    await tabs.pass(5000);
+    user.leave();
+  }
+  const [, other] = await world.confront(ann, ben);
+  if (lost === 'a command') await other.write('mine');
+  if (lost === 'a demotion') await tabs.outcome(other.group.users.setRole(evesId, 'editor'));
+  await tabs.pass(5000);
+
+  await other.yield();
+  const causes: unknown[] = [];
+  other.group.on('conflict', ({ code, cause }) => {
+    if (code === 'COPIED') causes.push((cause as { command: unknown }[]).map(({ command }) => command));
+  });
+  await tabs.pass(15_000);
+  await world.converge([ann, ben]);
+  expect(causes).toEqual(reported);
+  expect(await tabs.outcome(other.group.listCopies())).toHaveLength(reported.length);
+});

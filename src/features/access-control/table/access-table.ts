@@ -173,6 +173,11 @@ export class AccessTable extends AccessRecords implements CommandPolicy {
     return { result, value: result === undefined ? new Uint8Array(0) : encode(result) };
   }
 
+  isAutomatic(body: Uint8Array): boolean {
+    const { kind } = decodeOperation(body);
+    return kind === 'recover' || kind === 'secret' || kind === 'join';
+  }
+
   /** Enables access control if `body` is a valid `begin` operation. Returns whether access control is now enabled. */
   enableWith(body: Uint8Array, at: Moment): boolean {
     try {
