@@ -40,8 +40,8 @@ const noMemory: KeepRefusal = {
   message: 'it has too many groups open at the moment, and continues when others close',
 };
 const awaited = `the server has lost its data, and its operator ${refusalPhrases.notRestored} the backup yet`;
-const lost =
-  'the server has lost or deleted its copy, ' + `and ${refusalPhrases.recovering} from the newest one that it can find`;
+const { recovering } = refusalPhrases;
+const lost = `the server has lost or deleted its copy, and ${recovering} from the newest one that it can find`;
 const needsOperator = 'the server was restored from an incomplete backup, and its operator has to recover the group';
 const unknown = `it has lost its data or ${refusalPhrases.replaced}, and the group needs a recovery`;
 const oneGroup = "the application's backend has created the only group of this namespace: join it with an invite";
