@@ -189,6 +189,8 @@ export interface MachineDefinition<State, Command, Result> {
   canDecode?(body: Uint8Array, version: number): boolean;
   /** Returns how a version is pinned. `fingerprint` tells the releases of two branches apart. @internal */
   pinningOf?(version: number, fingerprint?: Fingerprint | null): Pinning;
+  /** Returns whether a version after `from`, up to `to`, has the option `pinned`. @internal */
+  pinsUpgrade?(from: number, to: number, fingerprint?: Fingerprint | null): boolean;
   /** Decodes the result of a command. */
   decodeResult(value: Uint8Array): Result;
   /** Creates an instance in the initial state, for a group that runs `version` (at most this code's version). */

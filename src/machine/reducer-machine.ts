@@ -144,6 +144,11 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
     return earlier === 'none' && this.isPinned ? 'inherited' : earlier;
   }
 
+  pinsUpgrade(from: number, to: number): boolean {
+    const target = this.forProposals(to);
+    return target.version > from && (target.isPinned || target.#previous?.pinsUpgrade(from, to) === true);
+  }
+
   get hasSchema(): boolean {
     return this.#options.command !== undefined;
   }

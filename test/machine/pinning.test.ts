@@ -33,6 +33,15 @@ function stateAfter(machine: Machine, writer = machine, index = 1): unknown {
   return replica.state;
 }
 
+function stateAfterUpgrade(machine: Machine, from: Machine, to = machine): unknown {
+  const replica = new ReplicatedMachine(machine);
+  replica.apply(commandEntry(from, 0, { index: 1 }));
+  const session = sessionId(to.fingerprint ? `one.${sessionMark(to.fingerprint)}` : 'one', 0);
+  replica.apply(callEntry(encodeUpgrade(to), { index: 2, sequence: 1, session, wallTime }));
+  expect(replica.version).toBe(to.version);
+  return replica.state;
+}
+
 const globals = () => [
   Object.getOwnPropertyDescriptor(globalThis, 'Date'),
   Object.getOwnPropertyDescriptor(Date, 'now'),
@@ -225,21 +234,30 @@ describe.each([
     expect(stateAfter(second, first)).toEqual(stateAfter(first));
   });
 
-  test('`migrate` has the time of the upgrade', () => {
-    const { first } = history(() => 0);
-    const next = defineMachine({
-      ...rulesOf(() => 0),
-      ...numbered(2),
-      previous: first,
-      pinned: true,
-      migrate: (): unknown => Date.now(),
-    });
-    const replica = new ReplicatedMachine(next);
-    replica.apply(commandEntry(first, 0, { index: 1 }));
-    const session = sessionId(next.fingerprint ? `one.${sessionMark(next.fingerprint)}` : 'one', 0);
-    replica.apply(callEntry(encodeUpgrade(next), { index: 2, sequence: 1, session, wallTime }));
-    expect(replica.state).toBe(wallTime);
-  });
+  test.each([
+    { from: 1, to: 2, isPinned: true },
+    { from: 1, to: 3, isPinned: true },
+    { from: 2, to: 3, isPinned: false },
+  ])(
+    'if only version 2 has the option, an upgrade from $from to $to is pinned: $isPinned',
+    ({ from, to, isPinned }) => {
+      const { first } = history(() => []);
+      const rules = { ...rulesOf(() => []), migrate: (times: unknown): unknown => [times, Date.now()].flat() };
+      const second = defineMachine({ ...rules, ...numbered(2), previous: first, pinned: true });
+      const third = defineMachine({ ...rules, ...numbered(3), previous: second });
+      const [time] = stateAfterUpgrade(third, from === 1 ? first : second, to === 2 ? second : third) as number[];
+      expect(time === wallTime).toBe(isPinned);
+    },
+  );
+});
+
+test('an upgrade to a release without the option pins the migration of an adopted version that has it', () => {
+  const rules = rulesOf(() => 0);
+  const first = defineMachine(rules);
+  const migrate = (): unknown => Date.now();
+  const second = defineMachine({ ...rules, version: 2, previous: first, pinned: true, migrate });
+  const third = defineMachine({ ...rules, version: 3, previous: second });
+  expect(stateAfterUpgrade(defineMachine({ ...rules, ...release(1), previous: third }), first)).toBe(wallTime);
 });
 
 test('adopting a machine as a release keeps the numbers of its earlier versions', () => {

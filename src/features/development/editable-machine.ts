@@ -86,6 +86,10 @@ export class EditableMachine implements AnyDefinition {
     return this.#code.pinningOf?.(version) ?? 'none';
   }
 
+  pinsUpgrade(from: number, to: number): boolean {
+    return this.#code.pinsUpgrade?.(from, to) ?? false;
+  }
+
   validate(command: unknown): unknown {
     return this.#code.validate(command);
   }

@@ -80,9 +80,17 @@ export class ReleaseMachine implements Line {
     return (this.head.rules as Reducing).apply(state, command, context);
   }
 
-  pinningOf(version: number, fingerprint?: Fingerprint | null): Pinning {
+  #named(version: number, fingerprint?: Fingerprint | null): Release {
     const named = fingerprint ? this.head.ancestry.get(fingerprint)?.numbered(version) : undefined;
-    return this.head.pinningOf(named ?? this.#nearest(version), version);
+    return named ?? this.#nearest(version);
+  }
+
+  pinningOf(version: number, fingerprint?: Fingerprint | null): Pinning {
+    return this.head.pinningOf(this.#named(version, fingerprint), version);
+  }
+
+  pinsUpgrade(from: number, to: number, fingerprint?: Fingerprint | null): boolean {
+    return [...this.#named(to, fingerprint).ancestry.values()].some(({ rules }) => rules.pinsUpgrade?.(from, to));
   }
 
   forProposals(version: number): Pick<AnyDefinition, 'version' | 'encode' | 'fingerprint'> {
