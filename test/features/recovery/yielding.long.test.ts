@@ -153,6 +153,7 @@ test('P14 a browser that has stepped down still knows a demotion that the recove
 
 test.each([
   { lost: 'nothing', reported: [] },
+  { lost: 'an admission', reported: [] },
   { lost: 'a command', reported: [['mine']] },
   { lost: 'a demotion', reported: [[null]] },
 ])("I4 a side that yields and loses $lost does not report its recovery's own entries", async ({ lost, reported }) => {
@@ -161,6 +162,14 @@ test.each([
     await tabs.outcome((await user.open()).recover({ acceptDataLoss: true }));
     await user.open();
     await tabs.pass(5000);
+    if (lost === 'an admission') {
+      const newcomer = await world.user(`guest of ${user.name}`);
+      newcomer.link = user.group.invite;
+      await newcomer.open();
+      await tabs.until(() => user.group.users.list.some(({ id }) => id === newcomer.group.me?.id), 'the admission');
+      newcomer.leave();
+      await tabs.pass(15_000);
+    }
     user.leave();
   }
   const [, other] = await world.confront(ann, ben);
