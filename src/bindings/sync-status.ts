@@ -2,7 +2,7 @@
  * `useSyncStatus` for every framework: the status of a group that is opening, is open or has failed to open. The other
  * hooks do not import this file, so that a page without this hook has no code of `sync`.
  */
-import { invalid, orInvalid, validateObject } from '../arguments.ts';
+import { invalid, orInvalid } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
 import type { Waiting } from '../group/status.ts';
 import type { SomeOptions } from '../sync/context.ts';
@@ -33,20 +33,20 @@ export class SyncStores {
 
   /** @throws RaftError INVALID_ARGUMENT */
   of(source: unknown, options: SomeOptions = {}): SyncStore {
-    validateObject(options, 'options');
+    const validated = validateSyncOptions(options);
     const given = (source ?? stillOpening) as AnyOpenGroup;
     const status = orInvalid(() => given.status, 'group cannot be read: ');
     if (status !== 'failed') this.#failure = undefined;
-    if (given.status === 'opening') return this.#whileOpening(given.waiting ?? null, options);
+    if (given.status === 'opening') return this.#whileOpening(given.waiting ?? null, validated);
     // A bare group has no `reopen`, and must not remove the one that another component has given to its tracker.
-    const reopen = options.reopen ?? (given as Pick<SomeOptions, 'reopen'>).reopen;
+    const reopen = validated.reopen ?? (given as Pick<SomeOptions, 'reopen'>).reopen;
     const all = reopen === undefined ? options : { ...options, reopen };
     if (given.status === 'failed') return this.#afterFailure(given.error, all);
     return trackSync(validateGroup(status === 'open' ? given.group : (source as AnyGroup), 'group'), all);
   }
 
   #whileOpening(waiting: Waiting | null, options: SomeOptions): SyncStore {
-    const { opening, labels } = textsOf(validateSyncOptions(options));
+    const { opening, labels } = textsOf(options);
     const line = { id: 'status', kind: 'status', text: opening(waiting), actions: [] };
     const status: SyncStatus = { state: 'blocked', notices: [line], labels };
     if (this.#opening === undefined || !hasSameContent(this.#opening.getSnapshot(), status)) {

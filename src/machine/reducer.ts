@@ -2,6 +2,7 @@
  * `defineMachine`: state machines written as reducers over plain data. A reducer takes a state and a command, and
  * returns the next state and a result.
  */
+import { orInvalid } from '../arguments.ts';
 import type { ApplyContext, AuthoredContext, MachineDefinition } from './machine.ts';
 import type {
   AnyOptions,
@@ -123,7 +124,8 @@ export function defineMachine<State, Command, Result = void>(
 export function defineMachine<State, Command, Result>(
   options: AnyOptions<State, Command, Result>,
 ): ReducerMachine<State, Command, Result> {
-  const isRelease = (options as Partial<typeof options> | null | undefined)?.fingerprint !== undefined;
+  const given = options as Partial<typeof options> | null | undefined;
+  const isRelease = orInvalid(() => given?.fingerprint !== undefined, 'options cannot be read: ');
   return isRelease
     ? (defineRelease(options) as unknown as ReducerMachine<State, Command, Result>)
     : new Reducer(options);

@@ -1,5 +1,5 @@
 /** Validates the options of `trackSync` and `explainFailure`, and merges those of several calls. */
-import { callOptions, flag, text, validateFunction, validateObject, validator, type Validator } from '../arguments.ts';
+import { callOptions, flag, text, validateFunction, validator, type Validator } from '../arguments.ts';
 import type { SomeOptions } from './context.ts';
 import { textsOf } from './texts.ts';
 
@@ -53,8 +53,8 @@ export function validateSyncOptions(given: SomeOptions): SomeOptions {
  * @throws RaftError INVALID_ARGUMENT
  */
 export function mergeOptions(earlier: SomeOptions, given: SomeOptions): SomeOptions {
-  if (Object.keys(validateObject(given, 'options')).length === 0) return earlier;
   const validated = validateSyncOptions(given);
+  if (Object.keys(given).length === 0) return earlier;
   const others = Object.entries(earlier).filter(([key]) => !(key in given));
   return { ...Object.fromEntries(others), ...validated };
 }

@@ -26,6 +26,8 @@ const trapped: object = new Proxy({}, { get: trap, has: trap, ownKeys: trap, get
 const circular: { self?: unknown } = {};
 circular.self = circular;
 
+const unreadable = 'an object that throws on every access';
+
 /** Unusual JavaScript values. */
 const oddities: Readonly<Record<string, unknown>> = {
   undefined: undefined,
@@ -53,7 +55,7 @@ const oddities: Readonly<Record<string, unknown>> = {
   'a frozen object': Object.freeze({}),
   'an object without a prototype': Object.create(null) as object,
   'an object that contains itself': circular,
-  'an object that throws on every access': trapped,
+  [unreadable]: trapped,
   'an invalid date': new Date(Number.NaN),
   bytes: new Uint8Array(3),
   'a map': new Map(),
@@ -87,6 +89,14 @@ export function argumentsLike(right: readonly unknown[]): fc.Arbitrary<Argument[
   return fc
     .tuple(all, fc.nat(3 * right.length))
     .map(([given, count]) => (count < right.length ? given.slice(0, count) : given));
+}
+
+/** Lists the calls in which exactly one argument, or one field of an argument, is the unusual value `odd`. */
+function withOneOdd(right: readonly unknown[], odd: string): Argument[][] {
+  return right.flatMap((value, at) => {
+    const inFields = (isOptions(value) ? Object.keys(value) : []).map((field) => ({ odd, field }));
+    return [{ odd }, ...inFields].map((argument) => right.map((_, i) => (i === at ? argument : 'right')));
+  });
 }
 
 export function given(right: readonly unknown[], chosen: readonly Argument[]): unknown[] {
@@ -246,12 +256,15 @@ export async function judgeCall(
 ): Promise<void> {
   const judge = new Judge(kind);
   const [, method] = callsOf(object).find(([known]) => known === name) ?? [];
+  // Random arguments rarely reach a read that precedes the validation. It may also occur only after a valid call.
+  const valid = right.map((): Argument => 'right');
+  const examples = [valid, ...withOneOdd(right, unreadable)].map((chosen): [Argument[]] => [chosen]);
   await fc.assert(
     fc.asyncProperty(argumentsLike(right), async (chosen) => {
       judge.call(name, () => method?.apply(object, given(right, chosen)), isAsync);
       await vi.waitUntil(() => judge.open === 0, { timeout: 20_000, interval: 1 });
       expect(judge.takeFaults()).toEqual([]);
     }),
-    { numRuns: cases(numRuns) },
+    { examples, numRuns: examples.length + cases(numRuns) },
   );
 }

@@ -130,7 +130,7 @@ export function readAction(given: unknown): ClusterAction {
       read[name] = readField((given as Record<string, unknown>)[name], name);
     }
     return read as unknown as ClusterAction;
-  });
+  }, 'action cannot be read: ');
 }
 
 /** The initial settings of a `SimulatedCluster`. */
