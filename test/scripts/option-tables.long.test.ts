@@ -9,7 +9,7 @@ import { currentDeclarations, exportsOf, placeOf, programOf } from '../../script
  * their own table.
  */
 const described: Readonly<Record<string, string>> = {
-  'api.md#API reference': 'flotilla CallOptions',
+  'api.md#Call options': 'flotilla CallOptions',
   'api.md#`defineMachine`': 'flotilla MachineOptions',
   'api.md#Opening a group': 'flotilla CreateOptions',
   'api.md#`openInApp`': 'flotilla AppOptions - flotilla UrlOptions',
