@@ -13,6 +13,7 @@ export const releases = [
   '29316d1d',
   'fece9267',
   'f9bebdbc',
+  '0f70c17e',
 ] as const;
 export type Release = (typeof releases)[number];
 

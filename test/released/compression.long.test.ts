@@ -78,6 +78,8 @@ test.each([
   ['fece9267', 'today'],
   ['today', 'f9bebdbc'],
   ['f9bebdbc', 'today'],
+  ['today', '0f70c17e'],
+  ['0f70c17e', 'today'],
 ] as const)('a leader of %s and a follower of %s exchange compressed batches', async (first, second) => {
   const tabs = new Tabs();
   const ofLeader = builds[first];

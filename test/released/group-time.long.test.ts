@@ -43,6 +43,8 @@ test.each([
   ['fece9267', 'today'],
   ['today', 'f9bebdbc'],
   ['f9bebdbc', 'today'],
+  ['today', '0f70c17e'],
+  ['0f70c17e', 'today'],
 ] as const)('a leader of %s continues the time that a follower of %s has measured', async (ofLeader, ofFollower) => {
   const tabs = new Tabs();
   const options = { autopilot: false };

@@ -91,6 +91,8 @@ test.each([
   ['fece9267', 'today'],
   ['today', 'f9bebdbc'],
   ['f9bebdbc', 'today'],
+  ['today', '0f70c17e'],
+  ['0f70c17e', 'today'],
 ] as const)('V15 a leader of %s gives no vote to a guest of %s', async (ofLeader, ofOthers) => {
   const tabs = new Tabs();
   const host = openHost(tabs, 0, builds[ofLeader]);

@@ -1,4 +1,4 @@
-/** Opens hosts of 0.4.0 to 0.8.0 and of today's code on `Tabs`, for mixed groups in virtual time. */
+/** Opens hosts of 0.4.0 to 0.9.0 and of today's code on `Tabs`, for mixed groups in virtual time. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { features } from '../../src/features/index.ts';
@@ -9,7 +9,7 @@ import { wireMinor } from '../../src/transport/wire-minors.ts';
 import { hostId, keys, type Tabs } from '../host/tabs.ts';
 import { unpackModules } from './released-package.ts';
 
-type VirtualRelease = 'e52f9690' | 'b5a8a54a' | '29316d1d' | 'fece9267' | 'f9bebdbc';
+type VirtualRelease = 'e52f9690' | 'b5a8a54a' | '29316d1d' | 'fece9267' | 'f9bebdbc' | '0f70c17e';
 
 interface Build {
   readonly Host: typeof Host;
@@ -34,6 +34,7 @@ export const builds: Readonly<Record<'today' | VirtualRelease, Build>> = {
   '29316d1d': await load('29316d1d', 9, ['base-CBV3yJem', 'features-CVtkNvN8']),
   fece9267: await load('fece9267', 10, ['base-D3KJfz3N', 'features-CkY86QIc']),
   f9bebdbc: await load('f9bebdbc', 10, ['base-cbhTifWl', 'features-BzWM5B4S']),
+  '0f70c17e': await load('0f70c17e', 11, ['base', 'features']),
 };
 
 /** Opens the host of tab `number`. Its links and its database run today's code. */
