@@ -55,6 +55,9 @@ export function unaskedGaps(path: string, gaps: readonly Gap[]): Gap[] {
 const storedNote = `// Stored data and waiting commands may already have the new shape, although the old types do not show it: a page with
 // the new types can have run the old release. Keep the values that exist, as in \`{ ...defaults, ...item }\`.`;
 
+const repairNote = `// Test this migration before you deploy it. If it is wrong, no later release can bring back what it has dropped. A
+// repair needs the earlier state: from the option \`history: true\`, if that was on before the upgrade, or from a backup.`;
+
 /** A stub exports no `revertCommand`, because that would switch off the check of the round trip (C23). */
 const revertNote = `// Until its group has upgraded, a new page can send a command only if the old \`command\` schema accepts it, and
 // \`migrateCommand\` gives it back unchanged. Add a function \`revertCommand\` if it must send others too: if
@@ -86,6 +89,7 @@ export function writeDraft(working: WorkingRules, parent: Release, needs: Needs,
     `// ${accountedMark} ${accounted.join(', ') || 'no other release'}`,
     ...(needs.mayBeStored ? [storedNote] : []),
     ...(isTyped ? [typesText(working, parent)] : []),
+    repairNote,
     `/** Converts a group's state. Every member runs this, so it must be deterministic, and must not mutate \`state\`. */
 export function migrate(state${typed('OldState')})${typed('NewState')} {
   return state;
