@@ -232,7 +232,10 @@ function inspectorClass(): CustomElementConstructor {
   };
 }
 
-/** Registers the `<raft-inspector>` custom element, unless it is already registered. Set its `group` to use it. */
+/**
+ * Registers the `<raft-inspector>` custom element, unless it is already registered. Set its `group` to use it.
+ * @compatibility
+ */
 export function defineInspector(): void {
   if (customElements.get('raft-inspector') === undefined) customElements.define('raft-inspector', inspectorClass());
 }

@@ -119,6 +119,7 @@ function listOf(read: Validator, max: number): Validator {
 /**
  * Validates an untrusted value as a `ClusterAction`.
  * @throws RaftError INVALID_ARGUMENT
+ * @compatibility
  */
 export function readAction(given: unknown): ClusterAction {
   return orInvalid(() => {
@@ -165,7 +166,10 @@ export interface ClusterSetup {
   readonly broken: string | null;
 }
 
-/** The default setup, slow enough to watch: a message takes about 200 ms, and an election a few seconds. */
+/**
+ * The default setup, slow enough to watch: a message takes about 200 ms, and an election a few seconds.
+ * @compatibility
+ */
 export const defaultClusterSetup: ClusterSetup = {
   seed: 1,
   members: 5,
@@ -207,6 +211,7 @@ const readSetupFields: Validator = object<ClusterSetup>(setupReaders);
 /**
  * Validates a partial `ClusterSetup` and fills in the defaults.
  * @throws RaftError INVALID_ARGUMENT
+ * @compatibility
  */
 export function readSetup(given: Partial<ClusterSetup>): ClusterSetup {
   const setup: ClusterSetup = { ...defaultClusterSetup, ...readSetupFields(given, 'setup') };

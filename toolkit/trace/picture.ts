@@ -85,12 +85,18 @@ function newMember(id: NodeId): MemberPicture {
   };
 }
 
-/** Returns the last index of a log. */
+/**
+ * Returns the last index of a log.
+ * @compatibility
+ */
 export function lastOf({ start, entries }: LogPicture): Index {
   return start.index + entries.length;
 }
 
-/** Returns the term of the entry at `index`, which can be the log's start; undefined outside the log. */
+/**
+ * Returns the term of the entry at `index`, which can be the log's start; undefined outside the log.
+ * @compatibility
+ */
 export function termIn({ start, entries }: LogPicture, index: Index): Term | undefined {
   return index === start.index ? start.term : entries[index - start.index - 1]?.term;
 }
@@ -107,7 +113,10 @@ export function draw(picture: Picture, record: TraceRecord): Picture {
   return { ...picture, members: new Map(picture.members).set(record.node, after) };
 }
 
-/** Returns the key in `Picture.links` for the network path from one member to another. */
+/**
+ * Returns the key in `Picture.links` for the network path from one member to another.
+ * @compatibility
+ */
 export function pathOf(from: NodeId, to: NodeId): string {
   return `${from} ${to}`;
 }

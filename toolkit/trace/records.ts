@@ -126,6 +126,7 @@ export type TextOf = (entry: Entry) => string | undefined;
  * Converts a trace event of the Raft core into a record.
  * @param at milliseconds since the start of the run
  * @param textOf formats an entry's command for display
+ * @compatibility
  */
 export function eventRecord(event: TraceEvent, at: number, textOf: TextOf = () => undefined): EventRecord {
   const { node, name, state, role, last, conf, learners, leader, timer, ...detail } = event;
@@ -210,6 +211,7 @@ export function messageRecord(message: {
 /**
  * Serializes a record as one line of JSON.
  * @param sequence the record's number in the run, starting at 1
+ * @compatibility
  */
 export function formatRecord(record: TraceRecord, sequence: number): string {
   return JSON.stringify({ seq: sequence, ...record });
@@ -219,6 +221,7 @@ export function formatRecord(record: TraceRecord, sequence: number): string {
  * Parses JSON Lines written by `formatRecord`, such as the trace of a simulation or of a failed browser test, and
  * returns the records sorted by time.
  * @throws Error that identifies the first invalid line
+ * @compatibility
  */
 export function parseRecords(text: string): TraceRecord[] {
   const records: TraceRecord[] = [];

@@ -76,7 +76,10 @@ export type FaultKind =
   | 'leaked-link'
   | 'abdicate';
 
-/** All kinds of fault, in the order in which they are chosen and reported. */
+/**
+ * All kinds of fault, in the order in which they are chosen and reported.
+ * @compatibility
+ */
 export const faultKinds: Readonly<Record<FaultKind, FaultKindInfo>> = {
   loss: { category: 'network', what: 'messages are lost', weight: 2 },
   delay: { category: 'network', what: 'messages take long, some very long', weight: 2 },
@@ -142,7 +145,10 @@ export const faultKinds: Readonly<Record<FaultKind, FaultKindInfo>> = {
   abdicate: { category: 'people', what: 'the owners transfer ownership to a user who never returns', weight: 1 },
 };
 
-/** The names of all kinds of fault. */
+/**
+ * The names of all kinds of fault.
+ * @compatibility
+ */
 export const allFaultKinds: readonly FaultKind[] = Object.keys(faultKinds) as FaultKind[];
 
 /** Returns whether a kind of fault tests access control, and so needs a machine that defines `may`. */
