@@ -1,4 +1,4 @@
-/** A project of 0.8.0 runs on today's package, and then follows `docs/upgrading.md` while a user has unsaved work. */
+/** A project of 0.8.0 runs on today's package, and then follows `docs/old-releases.md` while a user has unsaved work. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { expect, test } from './fixtures.ts';
 import { resume } from './recorded-starter.ts';
 import { button, cards, region, status } from './starter.ts';
 
-const sections = readFileSync(at('docs/upgrading.md'), 'utf8').split(/^### /m);
+const sections = readFileSync(at('docs/old-releases.md'), 'utf8').split(/^### /m);
 const steps = sections.find((section) => section.startsWith('Move a created project')) ?? '';
 const blockOf = (language: string): string => steps.split(`\`\`\`${language}\n`)[1]?.split('\n```')[0] ?? '';
 

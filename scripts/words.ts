@@ -17,13 +17,13 @@ const projects: Readonly<Record<string, string>> = {
   'docs/guides/migrations.md': 'examples/board',
   'docs/guides/releases.md': 'examples/board',
   'docs/guides/vite.md': 'examples/board',
-  'docs/upgrading.md': 'examples/board',
+  'docs/old-releases.md': 'examples/board',
 };
 
 /** The files that a page tells its reader to create, or to change in a project of an earlier release. */
 const readersFiles: Readonly<Record<string, readonly string[]>> = {
   'docs/guides/testing.md': ['deployment.config.ts', 'deployment/board.spec.ts'],
-  'docs/upgrading.md': [
+  'docs/old-releases.md': [
     'preload-lazy-chunks.ts',
     'src/offline.ts',
     'refused-cards.tsx',

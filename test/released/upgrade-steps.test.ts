@@ -1,11 +1,11 @@
-/** The files that the commands of `docs/upgrading.md` name. `e2e/sync-adoption.spec.ts` runs those for 0.8.0. */
+/** The files that the commands of `docs/old-releases.md` name. `e2e/sync-adoption.spec.ts` runs those for 0.8.0. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { decode } from '@msgpack/msgpack';
 import { expect, test } from 'vitest';
 import { at } from '../../scripts/shared/pages.ts';
 import { decompress, type Release } from './archives.ts';
 
-const sections = readFileSync(at('docs/upgrading.md'), 'utf8').split(/^#+ /m);
+const sections = readFileSync(at('docs/old-releases.md'), 'utf8').split(/^#+ /m);
 const from070 = 'Repair a project created by 0.7.0';
 const from080 = 'Move a created project to the sync status';
 
