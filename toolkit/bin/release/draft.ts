@@ -55,8 +55,9 @@ export function unaskedGaps(path: string, gaps: readonly Gap[]): Gap[] {
 const storedNote = `// Stored data and waiting commands may already have the new shape, although the old types do not show it: a page with
 // the new types can have run the old release. Keep the values that exist, as in \`{ ...defaults, ...item }\`.`;
 
-const repairNote = `// Test this migration before you deploy it. If it is wrong, no later release can bring back what it has dropped. A
-// repair needs the earlier state: from the option \`history: true\`, if that was on before the upgrade, or from a backup.`;
+const repairNote = `// Test this migration before you deploy it, because a later one cannot bring back what it has dropped.
+// Repairing a wrong migration needs the earlier state: from a backup, or from browsers that had the option
+// \`history: true\` before the upgrade.`;
 
 /** A stub exports no `revertCommand`, because that would switch off the check of the round trip (C23). */
 const revertNote = `// Until its group has upgraded, a new page can send a command only if the old \`command\` schema accepts it, and
