@@ -1,4 +1,4 @@
-/** A project of 0.8.0 runs on today's package, and then follows `docs/old-releases.md` while a user has unsaved work. */
+/** A project of 0.8.0 runs on today's package, and follows `docs/old-releases.md` while a user has unsaved work. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';

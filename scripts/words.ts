@@ -18,6 +18,7 @@ const projects: Readonly<Record<string, string>> = {
   'docs/guides/releases.md': 'examples/board',
   'docs/guides/vite.md': 'examples/board',
   'docs/old-releases.md': 'examples/board',
+  'docs/upgrading.md': 'templates/shared',
 };
 
 /** The files that a page tells its reader to create, or to change in a project of an earlier release. */
