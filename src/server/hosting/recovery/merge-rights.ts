@@ -102,6 +102,14 @@ function repeatRestrictions(rights: CarriedRights, { table, machine, checkpoint 
     const id = rights.backend ?? rights.users.find(({ role }) => role === 'owner')?.id;
     if (id !== undefined) attempt(rights, operation, { id, role: 'owner' }, at);
   };
+  // P40: the table has an erased user's removal under a hash, which would leave the account and its devices in `rights`.
+  if (table.erasedAt !== null && table.erasedAt > fork) {
+    const removed = new Set(table.accountsRemovedBy((index) => index > fork));
+    repeat({ kind: 'erasures' });
+    for (const user of [...rights.accounts.keys()]) {
+      if (removed.has(table.hashedId(user))) repeat({ kind: 'erase', user });
+    }
+  }
   // P22: without its record, an account would get the role from `authorize` again.
   for (const [user, { role, authorizedRole }] of table.accounts) {
     const isRestricted = role !== null && ranksBelow(role, authorizedRole ?? 'owner');

@@ -74,3 +74,12 @@ test.each([true, false])('I11 the demotions of both branches stay (both compacte
 test('I11 a demotion stays if the account has no device in the first branch', () => {
   expect(rolesAfterMerge(branchOf(1, [setRole(ann, 'editor')], false))[0]).toBe('reader');
 });
+
+test('P40 a user whom a compacted branch has erased loses their account and devices in the other', () => {
+  const browser = branchOf(1, [signIn(cy), signIn(ann), setRole(ann, 'reader')], false);
+  const server = branchOf(2, [signIn(cy), { kind: 'erasures' }, { kind: 'erase', user: cy }], true);
+  const rights = mergeRights(orderForRights([browser, server]), null, 0) ?? expect.unreachable();
+  expect(rights.authorOf('cy-laptop' as HostId)).toBeNull();
+  expect([...rights.accounts.keys()]).toEqual([ann, rights.hashedId(cy)]);
+  expect(() => rights.act(signIn(cy), backend, at(4))).toThrow('removed');
+});
