@@ -18,7 +18,6 @@ import {
 } from './arguments.ts';
 import { openAppGroup } from './browser/app-group.ts';
 import { type BrowserHostOptions, type HostOptions, openBrowserHost } from './browser/browser-host.ts';
-import { eraseKeptText } from './browser/kept-text.ts';
 import { discardInvitesOf } from './browser/pending-invites.ts';
 import { preload } from './browser/preload.ts';
 import { reportDelays } from './browser/report-delays.ts';
@@ -606,7 +605,6 @@ export async function forgetUnusedGroups(options: ForgetUnusedOptions): Promise<
   return changeStores(read, async (host) => {
     const dayMs = 24 * 60 * 60 * 1000;
     const records = await forgetUnused(host, Date.now() - read.days * dayMs, hasKeptChanges);
-    for (const { group } of records) eraseKeptText(group);
     return records.map((record) => describe(record, 0));
   });
 }
@@ -619,11 +617,7 @@ export async function forgetUnusedGroups(options: ForgetUnusedOptions): Promise<
  */
 export async function forgetGroup(id: GroupId, options: TabCallOptions = {}): Promise<void> {
   validateGroupId(id, 'id');
-  await changeStores(validateTabCallOptions(options), async (host) => {
-    await host.forget(id);
-    eraseKeptText(id);
-  });
-  discardInvitesOf({ group: id, serverKey: null });
+  await changeStores(validateTabCallOptions(options), (host) => host.forget(id));
 }
 
 /** Options of `signOut`. Pass either `id` or `server`. */

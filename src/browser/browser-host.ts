@@ -32,6 +32,7 @@ import { PageDatabase } from './page-database.ts';
 import { watchNetwork } from './page-network.ts';
 import { probeWebRtc } from './probe-webrtc.ts';
 import { findMissingFeature, usableLocks } from './required-features.ts';
+import { pagePlaces } from './page-places.ts';
 import { SignOutListener } from './sign-out-listener.ts';
 import { superviseCrypto } from './supervise-crypto.ts';
 import { superviseDatabase } from './supervise-database.ts';
@@ -182,6 +183,7 @@ export async function openBrowserHost(options: HostOptions, listener: SharedHost
     requests: browserRequests,
     page: pageFacts,
     hasSignOut: true,
+    pagePlaces,
     ...(options.storage !== 'memory' && { unloadTimes }),
     ...(options.storage === 'indexeddb' && options.requestPersistence && { proposed: requestPersistenceOnce }),
     fillRandom: (bytes) => crypto.getRandomValues(bytes as Uint8Array<ArrayBuffer>),

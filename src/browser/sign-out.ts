@@ -4,6 +4,7 @@
  */
 import { type Outcome, RaftError } from '../errors.ts';
 import { throwIfAborted } from '../group/calls.ts';
+import { deleteInPage } from '../host/delete-stored.ts';
 import { requestKey } from '../host/key-request.ts';
 import { type StoreLock, unsharedLock } from '../host/platform.ts';
 import { keyWaitMs } from '../host/relative-server.ts';
@@ -18,13 +19,12 @@ import { mayStore } from '../storage/indexeddb/indexeddb-connection.ts';
 import { systemClock } from '../system-clock.ts';
 import { rootOf } from '../transport/signaling/access-token.ts';
 import { requestCommitIndexes } from './commit-requests.ts';
-import { eraseKeptText } from './kept-text.ts';
+import { pagePlaces } from './page-places.ts';
 import { reportDelays } from './report-delays.ts';
 import { findMissingFeature, usableLocks } from './required-features.ts';
 import { customDatabaseLock, sharedDatabase, tabDatabaseLock } from '../storage/indexeddb/database-names.ts';
 import { recentSignOuts, type SignOutAnswer, signOutName, type SignOutRequest } from './sign-out-listener.ts';
 import { databaseNames } from './storage-inspection.ts';
-import { unloadTimes } from './unload-times.ts';
 import { nameOf, requestLock } from './web-locks.ts';
 
 /** How long each step waits: for commands in flight, for the answers of the tabs, and for a lock. */
@@ -220,8 +220,7 @@ class SignOut {
       }
       try {
         const loss = await placed.copy.delete(this.#discard, hasKeptChanges);
-        if (loss === null) unloadTimes.delete(placed.copy.group);
-        else losses.push(loss);
+        if (loss !== null) losses.push(loss);
       } finally {
         lock.release();
       }
@@ -229,7 +228,7 @@ class SignOut {
     await Promise.all((await copiesIn(this.#places, this.#target)).map(remove));
     const remaining = [...stillOpen, ...losses.map(({ group }) => group)];
     for (const group of [this.#target.group, ...listed.map(({ copy }) => copy.group)]) {
-      if (group !== null && !remaining.includes(group)) eraseKeptText(group);
+      if (group !== null && !remaining.includes(group)) await deleteInPage(pagePlaces, 'signOut', group);
     }
     if (stillOpen.size > 0) throw inUse([...stillOpen]);
     throwIfFailed(answers, 'unknown');

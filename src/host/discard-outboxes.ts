@@ -3,6 +3,7 @@
  */
 import { type GroupRecord, storeOf } from '../storage/database.ts';
 import { loadFrom, type Storage } from '../storage/storage.ts';
+import { deleteStored } from './delete-stored.ts';
 import type { Platform } from './platform.ts';
 import { takeOutbox } from './tab-outbox.ts';
 
@@ -12,21 +13,28 @@ import { takeOutbox } from './tab-outbox.ts';
  * @returns false if another tab still holds an outbox with commands
  * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT
  */
-export async function discardOutboxes({ database, shared }: Platform, record: GroupRecord): Promise<boolean> {
-  await database.removeKept?.(record.group);
-  if (shared === undefined) {
-    await database.flush?.(storeOf(record));
-    const storage = database.storage(storeOf(record));
-    await loadFrom(storage);
-    await emptyAndClose(storage);
-    return true;
-  }
+export async function discardOutboxes(platform: Platform, record: GroupRecord): Promise<boolean> {
+  const { database, shared } = platform;
+  const { group } = record;
   let isComplete = true;
-  for (const number of await shared.database.outboxes(record.group)) {
-    const outbox = await takeOutbox(shared, record.group, number);
-    if (outbox === null) isComplete = false;
-    else await emptyAndClose(outbox.storage).finally(() => outbox.lock.release());
-  }
+  await deleteStored(platform, 'readmission', group, {
+    async tabOutboxes() {
+      if (shared === undefined) return;
+      for (const number of await shared.database.outboxes(group)) {
+        const outbox = await takeOutbox(shared, group, number);
+        if (outbox === null) isComplete = false;
+        else await emptyAndClose(outbox.storage).finally(() => outbox.lock.release());
+      }
+    },
+    keptChanges: () => database.removeKept?.(group),
+    async member() {
+      if (shared !== undefined) return;
+      await database.flush?.(storeOf(record));
+      const storage = database.storage(storeOf(record));
+      await loadFrom(storage);
+      await emptyAndClose(storage);
+    },
+  });
   return isComplete;
 }
 

@@ -22,7 +22,7 @@ export async function forgetUnused(host: Host, before: number, hasKept?: KeptChe
     if (usedAt >= before || !isElsewhere || (await host.waiting(record)) > 0) continue;
     if (await hasKept?.(host.internals().groups.platform.database, group)) continue;
     try {
-      await host.forget(group);
+      await host.internals().opener.forget(group, 'forgetUnused');
       forgotten.push(record);
     } catch (error) {
       // INVALID_ARGUMENT means that the group is open in some tab, so skip it.

@@ -12,6 +12,7 @@ import type { SerialQueue } from '../queue.ts';
 import type { GroupChange, GroupRecord } from '../storage/database.ts';
 import { newGroupId } from '../storage/new-member.ts';
 import { insecureAddressProblem, noWebRtc, type TokenOptions } from '../transport/transport.ts';
+import { deleteStored, deleteTabOutboxes } from './delete-stored.ts';
 import { discardOutboxes } from './discard-outboxes.ts';
 import type { GivenAddress } from './feature-context.ts';
 import type { AnyGroup, AnyMachine } from './feature.ts';
@@ -19,13 +20,8 @@ import type { OpenGroups } from './open-groups.ts';
 import type { OpeningOptions } from './opening-options.ts';
 import { type Platform, randomOf, type StoreLock, unsharedLock } from './platform.ts';
 import type { RelativeOption } from './relative-server.ts';
-import {
-  deleteMember,
-  deleteTabOutboxes,
-  type FirstIncarnation,
-  newReplicaId,
-  storeEmptyMember,
-} from './stored-member.ts';
+import { type FirstIncarnation, newReplicaId, storeEmptyMember } from './stored-member.ts';
+import type { PlainDeletion } from './stored-places.ts';
 
 /** The application's part of a call that opens a group. */
 export interface OpenRequest {
@@ -148,7 +144,8 @@ export class GroupOpener {
     const { group, ...change } = record;
     // A log-only member has no application that could use a copy, and an account's data is not another user's (P25).
     const keepsData = !isLogOnly(request.machine.version) && stored.account === record.account;
-    if (!keepsData && lock !== null) await deleteMember(this.#platform, stored);
+    const deletion = stored.account === record.account ? 'failedJoin' : 'accountChange';
+    if (!keepsData && lock !== null) await deleteStored(this.#platform, deletion, group);
     if (keepsData && wasRemoved(stored.keys)) {
       if (shared !== undefined && lock !== null) await deleteTabOutboxes(shared.database, group);
       await this.#discardOutboxesOf(group);
@@ -191,10 +188,10 @@ export class GroupOpener {
   }
 
   /**
-   * Deletes this host's member of a group and all its stored data.
+   * Deletes this host's member of a group, and what else the table in `stored-places.ts` says.
    * @throws RaftError INVALID_ARGUMENT if the group is open in any tab; NO_SUCH_GROUP, STORAGE_FAILED
    */
-  async forget(group: GroupId): Promise<void> {
+  async forget(group: GroupId, deletion: PlainDeletion): Promise<void> {
     const lock = this.#groups.get(group) === undefined ? await this.#lockOf(group) : null;
     if (lock === null)
       throw new RaftError('INVALID_ARGUMENT', 'the group is open here or in another tab: close it first');
@@ -202,8 +199,7 @@ export class GroupOpener {
       // A record that cannot be read still counts as existing, so that a damaged group can be deleted.
       const record = await this.#platform.database.group(group).catch(() => undefined);
       if (record === null) throw new RaftError('NO_SUCH_GROUP', 'no such group is stored on this host');
-      await deleteMember(this.#platform, record ?? { group });
-      this.#platform.unloadTimes?.delete(group);
+      await deleteStored(this.#platform, deletion, group);
     } finally {
       lock.release();
     }
@@ -255,7 +251,7 @@ export class GroupOpener {
       } catch (error) {
         // Delete the new member, which no other host knows yet. Ignore a cleanup failure: the caller needs the original
         // error, and a leftover record is harmless.
-        if (isNew && !this.#groups.isClosed) await this.forget(group).catch(() => undefined);
+        if (isNew && !this.#groups.isClosed) await this.forget(group, 'failedJoin').catch(() => undefined);
         throw isLogOnly(request.machine.version) ? error : withRemedy(error, group);
       } finally {
         this.#endPreconnection(group);

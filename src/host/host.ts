@@ -201,7 +201,7 @@ export class Host extends Closable {
   async forget(group: GroupId): Promise<void> {
     this.#checkOpen();
     validateGroupId(group, 'group');
-    await this.#opener.forget(group);
+    await this.#opener.forget(group, 'forget');
   }
 
   /**

@@ -11,6 +11,7 @@ import type { SharedDatabase } from '../storage/cross-tab-database.ts';
 import type { Durability } from '../storage/storage.ts';
 import type { PageFacts } from '../transport/messages.ts';
 import type { ConnectorFactory } from '../transport/transport.ts';
+import type { Deletion } from './stored-places.ts';
 
 /** An exclusive lock on one store in the database that the tabs of a browser share. */
 export interface StoreLock {
@@ -62,6 +63,13 @@ export interface UnloadTimes {
   delete(group: GroupId): void;
 }
 
+/** Deletes a group's data in the places that a page has outside its database. See `stored-places.ts`. @internal */
+export interface PagePlaces {
+  drafts(group: GroupId, deletion: Deletion): void;
+  idleTime(group: GroupId): void;
+  pendingInvite(group: GroupId): void;
+}
+
 export interface Platform {
   /** The host's database. Its owner closes it after closing the host. */
   readonly database: Database;
@@ -77,6 +85,8 @@ export interface Platform {
   readonly requests?: Pick<BrowserRequests, 'overdue' | 'subscribe'>;
   /** Omitted if the last writes to `database` complete when the host closes. */
   readonly unloadTimes?: UnloadTimes;
+  /** Omitted in a process. @internal */
+  readonly pagePlaces?: PagePlaces;
   /** Whether `signOut` judges this host's stores, which only a browser offers. */
   readonly hasSignOut?: boolean;
   /** Called for each command proposed on this host, so that a page can request persistent storage once it has data. */

@@ -10,9 +10,9 @@ import type { GroupId } from '../ids.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import { rootOf } from '../transport/signaling/access-token.ts';
 import { MemoryDatabase } from '../storage/memory.ts';
+import { deleteStored } from './delete-stored.ts';
 import type { GroupReplica } from './group-replica.ts';
 import type { Host } from './host.ts';
-import { deleteMember } from './stored-member.ts';
 
 /** The groups that a sign-out covers. */
 export interface SignOutTarget {
@@ -124,6 +124,8 @@ export async function stopGroups(host: Host, target: SignOutTarget): Promise<voi
     await database.flush?.();
     // No other tab can reach such a database.
     if (!(database instanceof MemoryDatabase)) return;
-    for (const record of await database.groups()) if (covers(target, record)) await deleteMember({ database }, record);
+    for (const record of await database.groups()) {
+      if (covers(target, record)) await deleteStored({ database }, 'signOut', record.group);
+    }
   });
 }

@@ -1,13 +1,13 @@
 /** Finds, checks and deletes what one database stores of the groups of a sign-out, even with corrupt records. */
 import { RaftError } from '../errors.ts';
-import { type GroupId, isGroupId } from '../ids.ts';
+import type { GroupId } from '../ids.ts';
 import { isSignalingAddress } from '../identity/invite.ts';
 import type { SharedDatabase } from '../storage/cross-tab-database.ts';
 import type { Database, GroupRecord } from '../storage/database.ts';
 import type { RecordDatabase } from '../storage/record-storage.ts';
+import { deleteStored } from './delete-stored.ts';
 import { covers, type Loss, type SignOutTarget } from './signing-out.ts';
 import { storedLoss } from './stored-loss.ts';
-import { deleteMember } from './stored-member.ts';
 
 type AnyDatabase = Database & Partial<Pick<RecordDatabase, 'listed'>> & Partial<SharedDatabase>;
 
@@ -16,19 +16,22 @@ export type KeptCheck = (database: Database, group: GroupId) => Promise<boolean>
 
 const isCorruption = (error: unknown): boolean => error instanceof RaftError && error.code === 'STORAGE_CORRUPT';
 
-/** Returns the fields of a corrupt record that still say whose it is, and where its log is. */
+/** Returns the fields of a corrupt record that still say whose it is. */
 async function salvage(database: AnyDatabase, group: GroupId): Promise<Partial<GroupRecord>> {
-  const { store, signaling, origin } = (await database.uncheckedRecord?.(group)) ?? {};
+  const { signaling, origin } = (await database.uncheckedRecord?.(group)) ?? {};
   const hasAddress = signaling === null || isSignalingAddress(signaling);
-  return { group, ...(isGroupId(store) && { store }), ...(hasAddress && { signaling }), ...(origin && { origin }) };
+  return { group, ...(hasAddress && { signaling }), ...(origin && { origin }) };
 }
 
 export class StoredCopy {
   readonly #database: AnyDatabase;
+  /** All groups that the sign-out has found in this database. */
+  readonly #found: readonly GroupId[];
   readonly group: GroupId;
   readonly room: GroupId | undefined;
 
-  private constructor(database: AnyDatabase, group: GroupId, room: GroupId | undefined) {
+  private constructor(database: AnyDatabase, found: readonly GroupId[], group: GroupId, room: GroupId | undefined) {
+    this.#found = found;
     this.#database = database;
     this.group = group;
     this.room = room;
@@ -38,13 +41,14 @@ export class StoredCopy {
   static async find(database: AnyDatabase, target: SignOutTarget): Promise<StoredCopy[]> {
     const listed =
       (await database.listed?.()) ?? (await database.groups()).map((record) => [record.group, record] as const);
-    const copies: StoredCopy[] = [];
+    const rooms = new Map<GroupId, GroupId | undefined>();
     for (const [group, found] of listed) {
       const record = found instanceof RaftError ? await salvage(database, group) : found;
       const mayBeOfServer = target.group === null && record.signaling === undefined;
-      if (mayBeOfServer || covers(target, record)) copies.push(new StoredCopy(database, group, record.room));
+      if (mayBeOfServer || covers(target, record)) rooms.set(group, record.room);
     }
-    return copies;
+    const found = [...rooms.keys()];
+    return found.map((group) => new StoredCopy(database, found, group, rooms.get(group)));
   }
 
   /**
@@ -66,15 +70,7 @@ export class StoredCopy {
   async delete(discard: boolean, hasKept?: KeptCheck): Promise<Loss | null> {
     const loss = discard ? null : await this.loss(hasKept);
     if (loss !== null) return loss;
-    const database = this.#database;
-    const record = await database.group(this.group).catch((error: unknown) => {
-      if (isCorruption(error)) return salvage(database, this.group);
-      throw error;
-    });
-    const stores = { database, ...(database.outboxes && { shared: { database: database as SharedDatabase } }) };
-    // The logs that 0.3.0 has retained have no `origin`.
-    for (const { group } of record?.retainedLogs ?? []) await deleteMember(stores, { group });
-    await deleteMember(stores, { ...record, group: this.group });
+    await deleteStored({ database: this.#database, separateCopies: this.#found }, 'signOut', this.group);
     return null;
   }
 }

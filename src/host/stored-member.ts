@@ -4,17 +4,17 @@ import type { Index, PersistentState } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { cloneRules, type Openings, type Point } from '../identity/cloned-store.ts';
 import type { Generation } from '../identity/group-generation.ts';
-import type { GroupId, NodeId } from '../ids.ts';
+import type { NodeId } from '../ids.ts';
 import { isLogOnly } from '../machine/log-command.ts';
 import type { MachineStore } from '../member/member-components.ts';
 import { type GroupRecord, storeOf } from '../storage/database.ts';
-import { outboxStore, type SharedDatabase } from '../storage/cross-tab-database.ts';
+import type { SharedDatabase } from '../storage/cross-tab-database.ts';
 import { newMemberId, storeNewMember } from '../storage/new-member.ts';
 import { retainSnapshots } from '../storage/snapshot-retention.ts';
 import { type Durability, loadFrom, type Storage } from '../storage/storage.ts';
 import { generationOfLog } from './log-generation.ts';
 import type { OpeningGroup } from './feature.ts';
-import { type Platform, randomOf, type SharedStores } from './platform.ts';
+import { type Platform, randomOf } from './platform.ts';
 import { secondaryTabStorage } from '../storage/memory-records.ts';
 
 /** The stored state from which a replica starts. */
@@ -160,19 +160,4 @@ function secondaryDurability(shared: Platform['shared'], { isRelaxed = false }: 
   if (shared === undefined) return 'memory';
   if (shared.durability === 'unknown' || shared.durability === 'memory') return shared.durability;
   return isRelaxed ? 'relaxed' : 'strict';
-}
-
-/** Deletes the outboxes of a browser's tabs, including those that a tab has locked. */
-export async function deleteTabOutboxes(database: SharedDatabase, group: GroupId): Promise<void> {
-  for (const number of await database.outboxes(group)) await database.removeGroup(outboxStore(group, number));
-}
-
-/** Deletes a group's record, member stores and outboxes from this host. */
-export async function deleteMember(
-  { database, shared }: Pick<Platform, 'database'> & { readonly shared?: Pick<SharedStores, 'database'> },
-  { group, store }: Pick<GroupRecord, 'group' | 'store'>,
-): Promise<void> {
-  if (shared !== undefined) await deleteTabOutboxes(shared.database, group);
-  await database.removeGroup(group);
-  if (store !== undefined) await database.removeGroup(store);
 }

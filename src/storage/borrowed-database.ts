@@ -94,6 +94,7 @@ export function borrowDatabase(database: Database & Partial<SharedDatabase>): Da
     addGroup: (record) => inDatabase(() => database.addGroup(record)),
     updateGroup: (...update) => inDatabase(() => database.updateGroup(...update)),
     removeGroup: (group) => inDatabase(() => database.removeGroup(group)),
+    ...(database.removeStore && { removeStore: (store) => inDatabase(() => database.removeStore?.(store)) }),
     waiting: (group, store) => inDatabase(() => database.waiting(group, store)),
     storage: (store) => {
       try {

@@ -95,6 +95,12 @@ export interface GroupRecord {
   /** The name of the member's store; absent if it equals the group id. */
   readonly store?: GroupId;
   /**
+   * The old and the new store of a recovery, recorded before it writes, so that a crash leaves no store without a name.
+   * All but `store` are to be deleted.
+   * @internal
+   */
+  readonly spareStores?: readonly GroupId[] | undefined;
+  /**
    * The store's recent incarnations: one id and commit index for each time it was opened, used to detect a cloned
    * store. Absent or empty until a release that records them has opened the store.
    */
@@ -206,6 +212,11 @@ export interface Database extends HostIdentity {
   updateGroup(group: GroupId, change: GroupChange, options?: WriteOptions): Promise<void>;
   /** Deletes a group's record and the store named after its id. */
   removeGroup(group: GroupId): Promise<void>;
+  /**
+   * Deletes a store, and fences off its owner. The record, the kept rows and the history of a group with that id stay.
+   * @internal
+   */
+  removeStore?(store: GroupId): Promise<void>;
   /**
    * Counts the commands in a group's outboxes.
    * @param store the store's name: `GroupRecord.store`, or else the group id

@@ -53,12 +53,17 @@ export class MemoryDatabase extends RecordDatabase implements SharedDatabase {
   }
 
   override removeGroup(group: GroupId): Promise<void> {
-    const { groups, disks } = this.#stores;
+    this.#stores.groups.delete(group);
+    return this.removeStore(group);
+  }
+
+  /** @internal */
+  removeStore(store: GroupId): Promise<void> {
+    const { disks } = this.#stores;
     // Revoke ownership, so that further writes by a member that still has the store open fail.
-    const disk = disks.get(group);
+    const disk = disks.get(store);
     if (disk !== undefined) disk.owner = null;
-    disks.delete(group);
-    groups.delete(group);
+    disks.delete(store);
     return Promise.resolve();
   }
 

@@ -1,8 +1,8 @@
 /** Reads and deletes the copies that recoveries have left in the database of a group. See `SyncHost`. */
 import { RaftError } from '../errors.ts';
+import { deleteStored } from '../host/delete-stored.ts';
 import type { LocalGroup } from '../host/local-group.ts';
 import { unsharedLock } from '../host/platform.ts';
-import { deleteMember } from '../host/stored-member.ts';
 import type { GroupId } from '../ids.ts';
 import { proposalIn } from '../machine/command-ids.ts';
 import { isCommand } from '../machine/log-command.ts';
@@ -52,9 +52,7 @@ export function forgetCopy(local: LocalGroup, id: GroupId): Promise<void> {
     const lock = platform.shared ? await platform.shared.locks.take(id) : unsharedLock;
     if (lock === null) throw new RaftError('STORAGE_IN_USE', 'a tab has the copy open: close it first');
     try {
-      const record = await platform.database.group(id);
-      if (record !== null) await deleteMember(platform, record);
-      platform.unloadTimes?.delete(id);
+      await deleteStored(platform, 'discardCopy', id);
     } finally {
       lock.release();
     }

@@ -3,9 +3,10 @@ import { expect, test, vi } from 'vitest';
 import { emptyState } from '../../src/core/initial-state.ts';
 import type { Entry, NodeId } from '../../src/core/types.ts';
 import { watermarkRules } from '../../src/features/recovery/clone-detection.ts';
+import { deleteStored } from '../../src/host/delete-stored.ts';
 import type { OpeningGroup } from '../../src/host/feature.ts';
 import type { Platform } from '../../src/host/platform.ts';
-import { deleteMember, loadMember, newSecondaryReplica, storeEmptyMember } from '../../src/host/stored-member.ts';
+import { loadMember, newSecondaryReplica, storeEmptyMember } from '../../src/host/stored-member.ts';
 import type { GroupId } from '../../src/ids.ts';
 import { anyVersion } from '../../src/machine/log-command.ts';
 import type { GroupRecord } from '../../src/storage/database.ts';
@@ -99,7 +100,7 @@ test('I1 a new member runs under the incarnation that was stored with it, unless
 
 test('D9 a deleted member cannot be loaded', async () => {
   const { platform, load } = await newStore();
-  await deleteMember(platform, record);
+  await deleteStored(platform, 'forget', record.group);
   await expect(load()).rejects.toMatchObject({ code: 'STORAGE_CORRUPT' });
 });
 

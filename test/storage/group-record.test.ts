@@ -44,6 +44,7 @@ const keys: Required<GroupKeys> = {
 // Only a database with kept rows needs `keepsFailures`: see test/sync/failure-keeper.long.test.ts.
 const full: Required<Omit<GroupRecord, 'keepsFailures'>> = {
   ...record(group),
+  spareStores: [otherGroup],
   account: 'auth0|zoë' as PersonId,
   staleLog: { member: record(group).member, recoveries: 1 },
   yielded: { member: record(group).member, generation: [{ id: otherGroup, index: 24, term: 25 }] },

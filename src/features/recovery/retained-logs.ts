@@ -4,9 +4,9 @@
  * behind, or may have a history that the recovering host never had, for example a server that was rolled back. The old
  * log is therefore retained as a local group, and compared by client session when the new member has caught up (I4).
  */
+import { deleteStored } from '../../host/delete-stored.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import { randomOf } from '../../host/platform.ts';
-import { deleteMember } from '../../host/stored-member.ts';
 import type { GroupId } from '../../ids.ts';
 import { isLogOnly } from '../../machine/log-command.ts';
 import type { LogProgress } from '../../member/member-status.ts';
@@ -83,7 +83,7 @@ export async function compareRetainedLogs(
         settleWhenReceived(context, log.group);
         continue;
       }
-      await deleteMember(platform, retained);
+      await deleteStored(platform, 'discardCopy', log.group);
     }
     await removeRetainedLog(database, record.group, log.group);
   }

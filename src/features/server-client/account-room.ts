@@ -281,7 +281,7 @@ class AccountRoom {
       if (stored === null || stored.account === user) return stored;
       groups.get(group)?.replicas.networked.stop(otherUserError());
       try {
-        await host.forget(group);
+        await host.internals().opener.forget(group, 'accountChange');
       } catch (error) {
         if (!(error instanceof RaftError) || !['INVALID_ARGUMENT', 'NO_SUCH_GROUP'].includes(error.code)) throw error;
         const reason = 'Another tab still has this open for the previous user. Close that tab to continue.';

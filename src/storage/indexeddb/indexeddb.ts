@@ -204,7 +204,18 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
   override async removeGroup(group: GroupId): Promise<void> {
     if (repeatedWrites.size > 0) await Promise.allSettled(repeatedWrites);
     return this.#connection.use(`deleting group ${group}`, async (database) => {
-      while (!(await removeAll(database, group)));
+      while (!(await removeAll(database, group, 'group')));
+    });
+  }
+
+  /** @internal */
+  async removeStore(store: GroupId): Promise<void> {
+    if (repeatedWrites.size > 0) await Promise.allSettled(repeatedWrites);
+    return this.#connection.use(`deleting the store ${store}`, async (database) => {
+      // Each deletion leaves one more fencing record, so do not repeat it.
+      const starts = await readAtOnce(database, 'starts', (table) => table.count(store));
+      const chunks = await readAtOnce(database, 'chunks', (table) => table.count(recordsOf(store)));
+      if (starts + chunks > 0) while (!(await removeAll(database, store, 'store')));
     });
   }
 
@@ -282,15 +293,18 @@ function addRecord(transaction: IDBTransaction, record: GroupRecord): void {
   groups.delete(changesOf(record.group));
 }
 
+/** Returns the key range of a store's records. Kept rows and the history have a string as their second key part. */
+const recordsOf = (store: GroupId): IDBKeyRange => IDBKeyRange.bound([store], [store, Infinity]);
+
 /**
- * Deletes a group's record and store. Leaves fencing records in the journal, so that the next write of any previous
+ * Deletes a store, or all that a group has under its id. Leaves fencing records in the journal, so that the next write of any previous
  * owner fails. Returns false and changes nothing if an owner wrote concurrently; the caller then retries.
  */
-async function removeAll(database: IdbDatabase, group: GroupId): Promise<boolean> {
-  const all = IDBKeyRange.bound([group], [group, []]);
+async function removeAll(database: IdbDatabase, group: GroupId, scope: 'group' | 'store'): Promise<boolean> {
+  const all = scope === 'group' ? IDBKeyRange.bound([group], [group, []]) : recordsOf(group);
   const taken = await readAtOnce(database, 'hardStates', (store) => store.getAllKeys(all));
   const next: [GroupId, number] = [group, (taken.at(-1)?.[1] ?? 0) + 1];
-  const single = ['groups', ...singleTables] as const;
+  const single = scope === 'group' ? (['groups', ...singleTables] as const) : singleTables;
   try {
     await writeAtOnce(database, [...single, ...orderedTables], (transaction) => {
       const hardStates = transaction.objectStore('hardStates');
@@ -298,7 +312,7 @@ async function removeAll(database: IdbDatabase, group: GroupId): Promise<boolean
       // A store that never had an owner needs no fencing record.
       if (taken.length === 0) hardStates.delete(next);
       for (const key of taken) hardStates.put(encodeFencingRecord(), key);
-      transaction.objectStore('groups').delete(changesOf(group));
+      if (scope === 'group') transaction.objectStore('groups').delete(changesOf(group));
       for (const table of single) transaction.objectStore(table).delete(group);
       for (const table of orderedTables) if (table !== 'hardStates') transaction.objectStore(table).delete(all);
     });

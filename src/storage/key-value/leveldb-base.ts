@@ -200,14 +200,27 @@ export class BaseLevelDatabase extends RecordDatabase implements AsyncDisposable
 
   override async removeGroup(group: GroupId): Promise<void> {
     validateGroupId(group, 'group');
+    await this.#remove(group, 'with-record');
+  }
+
+  /** @internal */
+  removeStore(store: GroupId): Promise<void> {
+    return this.#remove(store, 'store-only');
+  }
+
+  async #remove(group: GroupId, scope: 'with-record' | 'store-only'): Promise<void> {
     const ownership = this.#ownership(group);
     await inLevelDb(`deleting group ${group}`, () =>
       ownership.queue.run(async () => {
-        const keys = [groupKey(group), ...singleTables.map((table) => singleKey(table, group))];
+        const keys: string[] = [];
         for (const table of orderedTables) {
           const range = orderedRange(table, group, 0, Number.POSITIVE_INFINITY);
           for (const key of await this.#connection.read((level) => level.keys(range).all())) keys.push(key);
         }
+        if (scope === 'with-record') keys.push(groupKey(group));
+        // Every store has a hard state, so this one is already gone.
+        if (keys.length === 0) return;
+        keys.push(...singleTables.map((table) => singleKey(table, group)));
         const deletions = keys.map((key): LevelOperation => ({ type: 'del', key }));
         await this.#write(deletions, ownership.batchEnd !== null);
         ownership.claim(null);

@@ -57,6 +57,7 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   fields.push(lost === undefined ? null : [lost.isComplete, lost.indexes]);
   // The list of keys cannot grow, because it ends with optional fields.
   fields.push(keys?.isUnlisted === true ? true : null);
+  fields.push(record.spareStores ?? null);
   while (fields.at(-1) === null) fields.pop();
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
@@ -120,6 +121,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ? undefined
     : fields.record((of) => ({ isComplete: of.boolean(), indexes: of.list((list) => list.integer()) }));
   const isUnlisted = !isAbsent() && fields.boolean();
+  const spareStores = isAbsent() ? undefined : fields.list((list) => list.text(isGroupId));
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const kept = keptIndexes[place];
@@ -159,6 +161,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(rivals.length > 0 && { rivals }),
     ...(yielded && { yielded }),
     ...(lost && { lost }),
+    ...(spareStores && { spareStores }),
   };
 }
 

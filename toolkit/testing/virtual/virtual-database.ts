@@ -78,11 +78,15 @@ export class VirtualDatabase extends MemoryDatabase {
   }
 
   override removeGroup(group: GroupId): Promise<void> {
-    // Fence any store that is still open, so that it can no longer write.
-    this.#disks.get(group)?.claim(null);
-    this.#disks.delete(group);
     this.#histories.get(group)?.states.clear();
     return super.removeGroup(group);
+  }
+
+  override removeStore(store: GroupId): Promise<void> {
+    // Fence any store that is still open, so that it can no longer write.
+    this.#disks.get(store)?.claim(null);
+    this.#disks.delete(store);
+    return super.removeStore(store);
   }
 
   override committed(store: GroupId): Promise<CommittedState | null> {

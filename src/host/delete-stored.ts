@@ -1,0 +1,131 @@
+/** Carries out the table in `stored-places.ts`. Every deletion of a group's data goes through here. */
+import { RaftError } from '../errors.ts';
+import { type GroupId, isGroupId } from '../ids.ts';
+import { outboxStore, type SharedDatabase } from '../storage/cross-tab-database.ts';
+import type { Database, GroupRecord } from '../storage/database.ts';
+import { deleteReplacedStores, spareStoresOf } from '../storage/replaced-stores.ts';
+import type { PagePlaces } from './platform.ts';
+import {
+  type Deletion,
+  deletions,
+  type Place,
+  places,
+  type PlacesOf,
+  type PlainDeletion,
+  type Row,
+} from './stored-places.ts';
+
+/** What has the places. A `Platform` is one. */
+export interface PlaceOwner {
+  readonly database: Database & Partial<SharedDatabase>;
+  readonly pagePlaces?: PagePlaces | undefined;
+  /** Copies that the caller deletes one by one, because each needs a lock and a check of its own. */
+  readonly separateCopies?: readonly GroupId[];
+}
+
+type Step = () => unknown;
+
+/** One step for each place that the table leaves to the caller. */
+export type CallerSteps<Kind extends Deletion> = Readonly<Record<PlacesOf<Kind, 'caller'>, Step>>;
+
+type KnownRecord = Partial<GroupRecord> & Pick<GroupRecord, 'group'>;
+
+/** Returns as much of a record as can be read, so that a damaged group can be deleted. */
+async function knownRecord({ database }: PlaceOwner, group: GroupId): Promise<KnownRecord> {
+  try {
+    return (await database.group(group)) ?? { group };
+  } catch (error) {
+    if (!(error instanceof RaftError) || error.code !== 'STORAGE_CORRUPT') throw error;
+    const { store } = (await database.uncheckedRecord?.(group)) ?? {};
+    return { group, ...(isGroupId(store) && { store }) };
+  }
+}
+
+/** Returns the ids of a group's own copies. The logs that 0.3.0 has retained have no `origin`. */
+export function copiesAmong(records: readonly Partial<GroupRecord>[], { group, retainedLogs }: KnownRecord): GroupId[] {
+  const named = records.flatMap((copy) => (copy.origin?.group === group ? (copy.group ?? []) : []));
+  return [...new Set([...named, ...(retainedLogs ?? []).map((log) => log.group)])];
+}
+
+/** Deletes the outboxes of a browser's tabs, including those that a tab has locked. */
+export async function deleteTabOutboxes(database: PlaceOwner['database'], group: GroupId): Promise<void> {
+  for (const number of (await database.outboxes?.(group)) ?? []) await database.removeGroup(outboxStore(group, number));
+}
+
+function pageSteps(page: PagePlaces | undefined, kind: Deletion, group: GroupId): Record<keyof PagePlaces, Step> {
+  return {
+    drafts: () => page?.drafts(group, kind),
+    idleTime: () => page?.idleTime(group),
+    pendingInvite: () => page?.pendingInvite(group),
+  };
+}
+
+async function run(kind: Deletion, own: Partial<Record<Place, Step>>, given: typeof own = {}): Promise<void> {
+  const row: Row = deletions[kind];
+  for (const place of places) {
+    if (row[place] === 'delete') await own[place]?.();
+    else if (row[place] === 'caller') await given[place]?.();
+  }
+}
+
+/**
+ * Deletes what the table says of a group, which need not be stored. It can be repeated after a failure or a crash.
+ * The caller holds the group's lock, if tabs share the database, and no recovery of the group may be running.
+ * @throws RaftError STORAGE_FAILED
+ */
+export function deleteStored(owner: PlaceOwner, kind: PlainDeletion, group: GroupId): Promise<void>;
+export function deleteStored<Kind extends Deletion>(
+  owner: PlaceOwner,
+  kind: Kind,
+  group: GroupId,
+  steps: CallerSteps<Kind>,
+): Promise<void>;
+export function deleteStored(
+  owner: PlaceOwner,
+  kind: Deletion,
+  group: GroupId,
+  steps?: Partial<Record<Place, Step>>,
+): Promise<void> {
+  return deleteWithCopies(owner, kind, group, steps, new Set(owner.separateCopies));
+}
+
+/** @param skipped the copies to leave out. It grows, so that damaged records that name each other end the recursion. */
+async function deleteWithCopies(
+  owner: PlaceOwner,
+  kind: Deletion,
+  group: GroupId,
+  given: Partial<Record<Place, Step>> | undefined,
+  skipped: Set<GroupId>,
+): Promise<void> {
+  const { database } = owner;
+  const record = await knownRecord(owner, group);
+  const goesWithMember = (): void => undefined;
+  skipped.add(group);
+  const own: Record<Exclude<Place, 'serverIndex' | 'serverBackups'>, Step> = {
+    ...pageSteps(owner.pagePlaces, kind, group),
+    async copies() {
+      for (const copy of copiesAmong(await database.groups(), record)) {
+        if (!skipped.has(copy)) await deleteWithCopies(owner, kind, copy, undefined, skipped);
+      }
+    },
+    tabOutboxes: () => deleteTabOutboxes(database, group),
+    keptChanges: goesWithMember,
+    history: goesWithMember,
+    async replacedStores() {
+      if (deletions[kind].member !== 'delete') return deleteReplacedStores(database, record);
+      // The first store goes with the record.
+      for (const store of spareStoresOf(record)) await database.removeGroup(store);
+    },
+    async member() {
+      // The record goes first: with a record but no store, the group could be neither opened nor joined.
+      await database.removeGroup(group);
+      if (record.store !== undefined) await database.removeGroup(record.store);
+    },
+  };
+  await run(kind, own, given);
+}
+
+/** Performs the part of a deletion that is outside any database, for a caller that has visited several of them. */
+export function deleteInPage(page: PagePlaces, kind: PlainDeletion, group: GroupId): Promise<void> {
+  return run(kind, pageSteps(page, kind, group));
+}

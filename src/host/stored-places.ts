@@ -1,0 +1,200 @@
+/**
+ * Names every place that holds a group's text or secrets, and says what each deletion does with it. `deleteStored`
+ * carries out this table, so a new place or a new deletion does not compile until all its cells are decided.
+ * `docs/internals/mechanisms.md` has the same table in words.
+ */
+
+/** In the order of deletion. `member` comes late, because a repeated deletion finds the others through its record. */
+export const places = [
+  /** Drafts, the items of the 0.8.0 starter, and kept changes that are only in a page's memory. */
+  'drafts',
+  /** The logs that recoveries have set aside, each of which is a group with all these places. */
+  'copies',
+  /** The queued commands of a browser's tabs. */
+  'tabOutboxes',
+  /** The failed commands that wait for their user's decision. */
+  'keptChanges',
+  'history',
+  /** The member's earlier stores, and a new one that an interrupted recovery has not switched to. */
+  'replacedStores',
+  /** The group's record with its secrets, and the member's store: log, snapshots and own outbox. */
+  'member',
+  'idleTime',
+  /** The invite that `captureInvite` holds until the group is joined. */
+  'pendingInvite',
+  /** A server's index entry, with the group's topics, invite keys and feeds. */
+  'serverIndex',
+  'serverBackups',
+] as const;
+
+export type Place = (typeof places)[number];
+
+/**
+ * - `delete`: `deleteStored` deletes all of the place.
+ * - `caller`: `deleteStored` runs a step that its caller must supply, because only the caller knows which part goes.
+ * - `holder`: the member or tracker that has the place open deletes the earlier part when it learns of the erasure.
+ */
+export type Treatment = 'delete' | 'keep' | 'caller' | 'holder';
+
+/** `Database.removeGroup` deletes these in one transaction, so no deletion can take the member and keep another. */
+type WithMember = 'member' | 'keptChanges' | 'history';
+
+/** What every row of `deletions` must be. `deleteStored` reads the rows as this type. */
+export type Row = Readonly<Record<Place, Treatment>> &
+  Readonly<Record<'serverIndex' | 'serverBackups', 'keep' | 'caller'>> &
+  (
+    | Readonly<Record<WithMember | 'replacedStores', 'delete'>>
+    | Readonly<Record<WithMember, Exclude<Treatment, 'delete'>>>
+  );
+
+export const deletions = {
+  signOut: {
+    drafts: 'delete',
+    copies: 'delete',
+    tabOutboxes: 'delete',
+    keptChanges: 'delete',
+    history: 'delete',
+    replacedStores: 'delete',
+    member: 'delete',
+    idleTime: 'delete',
+    pendingInvite: 'delete',
+    serverIndex: 'keep',
+    serverBackups: 'keep',
+  },
+  /** Another user takes over the group in this browser (P25). A pending invite may be that user's. */
+  accountChange: {
+    drafts: 'delete',
+    copies: 'delete',
+    tabOutboxes: 'delete',
+    keptChanges: 'delete',
+    history: 'delete',
+    replacedStores: 'delete',
+    member: 'delete',
+    idleTime: 'delete',
+    pendingInvite: 'keep',
+    serverIndex: 'keep',
+    serverBackups: 'keep',
+  },
+  /** `forgetGroup` and `Host.forget`. */
+  forget: {
+    drafts: 'delete',
+    copies: 'keep',
+    tabOutboxes: 'delete',
+    keptChanges: 'delete',
+    history: 'delete',
+    replacedStores: 'delete',
+    member: 'delete',
+    idleTime: 'delete',
+    pendingInvite: 'delete',
+    serverIndex: 'keep',
+    serverBackups: 'keep',
+  },
+  /** The user may just have followed a link to the group, which the page has yet to open. */
+  forgetUnused: {
+    drafts: 'delete',
+    copies: 'keep',
+    tabOutboxes: 'delete',
+    keptChanges: 'delete',
+    history: 'delete',
+    replacedStores: 'delete',
+    member: 'delete',
+    idleTime: 'delete',
+    pendingInvite: 'keep',
+    serverIndex: 'keep',
+    serverBackups: 'keep',
+  },
+  /** Applies to the places of the copy, and to none of the group that it came from. */
+  discardCopy: {
+    drafts: 'delete',
+    copies: 'keep',
+    tabOutboxes: 'delete',
+    keptChanges: 'delete',
+    history: 'delete',
+    replacedStores: 'delete',
+    member: 'delete',
+    idleTime: 'delete',
+    pendingInvite: 'keep',
+    serverIndex: 'keep',
+    serverBackups: 'keep',
+  },
+  /** A member that has failed to open or to join. The user has asked for no deletion. */
+  failedJoin: {
+    drafts: 'keep',
+    copies: 'keep',
+    tabOutboxes: 'delete',
+    keptChanges: 'delete',
+    history: 'delete',
+    replacedStores: 'delete',
+    member: 'delete',
+    idleTime: 'delete',
+    pendingInvite: 'keep',
+    serverIndex: 'keep',
+    serverBackups: 'keep',
+  },
+  /** A removed user returns, and her commands must not be sent (P30, P44). A recovery may need the log. */
+  readmission: {
+    drafts: 'keep',
+    copies: 'keep',
+    tabOutboxes: 'caller',
+    keptChanges: 'caller',
+    history: 'keep',
+    replacedStores: 'keep',
+    member: 'caller',
+    idleTime: 'keep',
+    pendingInvite: 'keep',
+    serverIndex: 'keep',
+    serverBackups: 'keep',
+  },
+  /** A recovery has given the member a new store. */
+  storeReplacement: {
+    drafts: 'keep',
+    copies: 'keep',
+    tabOutboxes: 'keep',
+    keptChanges: 'keep',
+    history: 'keep',
+    replacedStores: 'delete',
+    member: 'keep',
+    idleTime: 'keep',
+    pendingInvite: 'keep',
+    serverIndex: 'keep',
+    serverBackups: 'keep',
+  },
+  /** `users.erase` (P41). A queued command is not yet part of the group. */
+  erasure: {
+    drafts: 'holder',
+    copies: 'caller',
+    tabOutboxes: 'keep',
+    keptChanges: 'holder',
+    history: 'caller',
+    replacedStores: 'delete',
+    member: 'holder',
+    idleTime: 'keep',
+    pendingInvite: 'keep',
+    serverIndex: 'keep',
+    serverBackups: 'keep',
+  },
+  /** A server of any kind deletes a group, or lets it expire. It cannot reach the places of a browser. */
+  serverDeletion: {
+    drafts: 'keep',
+    copies: 'delete',
+    tabOutboxes: 'keep',
+    keptChanges: 'delete',
+    history: 'delete',
+    replacedStores: 'delete',
+    member: 'delete',
+    idleTime: 'keep',
+    pendingInvite: 'keep',
+    serverIndex: 'caller',
+    serverBackups: 'keep',
+  },
+} as const;
+
+export type Deletion = keyof typeof deletions;
+
+/** The places that a deletion treats in a given way. */
+export type PlacesOf<Kind extends Deletion, Way extends Treatment> = {
+  [Name in Place]: (typeof deletions)[Kind][Name] extends Way ? Name : never;
+}[Place];
+
+/** The deletions that need no step from their caller. */
+export type PlainDeletion = { [Kind in Deletion]: [PlacesOf<Kind, 'caller'>] extends [never] ? Kind : never }[Deletion];
