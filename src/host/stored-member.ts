@@ -104,6 +104,8 @@ export async function loadMember(
     const current = (await database.group(record.group)) ?? record;
     const { openings: before = [] } = current;
     const { hardState, entries } = persistent;
+    // Every replay of a copy is compared with the state of the member that it was taken from (C19).
+    if (current.replaced?.digest && storage.digestSlot) storage.digestSlot.digest = current.replaced.digest;
     // The commit index is persisted late, so peers may know that any entry of the log is committed (I2).
     const reached = Math.max(entries.at(-1)?.index ?? hardState.commit, before.at(-1)?.commit ?? 0);
     // Another tab may have taken over the new store in the meantime.

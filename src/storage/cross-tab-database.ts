@@ -5,7 +5,7 @@
  */
 import type { Index, PersistentState } from '../core/types.ts';
 import type { GroupId } from '../ids.ts';
-import type { Database, GroupRecord } from './database.ts';
+import type { Database, GroupRecord, WholeLog } from './database.ts';
 import type { RecordReader } from './record-tables.ts';
 import type { SnapshotReader } from './new-member.ts';
 import { StoredState } from './stored-state.ts';
@@ -51,13 +51,14 @@ export async function committedIn(records: RecordReader): Promise<CommittedState
 }
 
 /** Like `committedIn`, but includes the entries that are not known to be committed. */
-export async function storedIn(records: RecordReader): Promise<CommittedState | null> {
+export async function storedIn(records: RecordReader): Promise<WholeLog | null> {
   const stored = new StoredState();
   const state = stored.load(await records.read(), Number.MAX_SAFE_INTEGER);
   if (state === null) return null;
   const { snapshot = null } = state;
   return {
     state,
+    digest: stored.digest,
     read: (offset, length) =>
       snapshot === null ? Promise.resolve(new Uint8Array(0)) : stored.snapshots.read(records, snapshot, offset, length),
   };

@@ -16,9 +16,9 @@ import type { GroupTimes } from './group-times.ts';
 import type { HistoryStore } from './history-store.ts';
 import type { DatabaseUser } from './indexeddb/indexeddb-connection.ts';
 import type { KeptTable } from './kept-table.ts';
-import type { LostEntries, RetainedLog } from './retained-log.ts';
+import type { Authorship, LostEntries, ReplacedMember, RetainedLog } from './retained-log.ts';
 import type { Rival } from './rival.ts';
-import { loadFrom, type Storage, type WriteOptions } from './storage.ts';
+import { loadFrom, type Storage, type StoredDigest, type WriteOptions } from './storage.ts';
 
 /** What a host remembers about the last time it was connected to another member. */
 export interface Sighting {
@@ -114,8 +114,9 @@ export interface GroupRecord {
    */
   readonly staleLog?: { readonly member: NodeId; readonly recoveries: number };
   /**
-   * The generation in which the store of `member` was written, if this host has since yielded to another side of a
-   * split. It takes the place of `staleLog`, and is ignored once the member has been replaced.
+   * The generation in which the store of `member` was written, if `generation` does not start with it: this host has
+   * yielded to another side of a split, or a rollback has moved a recovery. It takes the place of `staleLog`, and is
+   * ignored once the member has been replaced.
    * @internal
    */
   readonly yielded?: { readonly member: NodeId; readonly generation: Generation };
@@ -132,6 +133,10 @@ export interface GroupRecord {
   readonly origin?: { readonly group: GroupId; readonly serverKey: string | null };
   /** For a retained log, what the group lacked when it was compared with it. @internal */
   readonly lost?: LostEntries;
+  /** For a retained log, what its member had. Releases before 1.0 have not recorded it. @internal */
+  readonly replaced?: ReplacedMember;
+  /** For a retained log, the offers about which its user has decided. @internal */
+  readonly decided?: readonly Authorship[];
   /**
    * Whether the member started empty and may not have finished its first download. Earlier releases do not set it.
    * @internal
@@ -176,6 +181,13 @@ export const storeOf = ({ group, store = group }: Pick<GroupRecord, 'group' | 's
 
 /** The fields of a `GroupRecord` to update. */
 export type GroupChange = Partial<Omit<GroupRecord, 'group'>>;
+
+/** All that a store has, except for its outbox. @internal */
+export interface WholeLog {
+  readonly state: PersistentState;
+  readonly read: (offset: number, length: number) => Promise<Uint8Array>;
+  readonly digest?: StoredDigest | null;
+}
 
 /** A host's persistent data. Its identity and its stores share one database, so that neither can be lost alone. */
 export interface Database extends HostIdentity {
@@ -238,9 +250,7 @@ export interface Database extends HostIdentity {
    * Reads a store with its uncommitted entries, without fencing off its member; null if the store is empty.
    * @internal
    */
-  wholeLog?(
-    store: GroupId,
-  ): Promise<{ state: PersistentState; read: (offset: number, length: number) => Promise<Uint8Array> } | null>;
+  wholeLog?(store: GroupId): Promise<WholeLog | null>;
   /** Closes the database and its stores. Once this resolves, another process or tab can open it. */
   close(): Promise<void>;
 }

@@ -155,7 +155,7 @@ export interface StartRecord {
 }
 
 export function encodeStart({ start, digest }: StartRecord): Uint8Array {
-  const trailing = digest === null ? [] : [[digest.index, digest.time, digest.form, digest.substitute, digest.digest]];
+  const trailing = digest === null ? [] : [digestFields(digest)];
   return encodeRecord([start.index, start.term, ...configurationFields(start.configuration), ...trailing]);
 }
 
@@ -174,8 +174,12 @@ export function decodeStart(record: unknown): StartRecord {
   }));
 }
 
+export function digestFields({ index, time, form, substitute, digest }: StoredDigest): number[] {
+  return [index, time, form, substitute, digest];
+}
+
 /** Returns null for invalid numbers, which a custom machine can supply. They must not make the store unreadable. */
-function readDigest(fields: FieldReader): StoredDigest | null {
+export function readDigest(fields: FieldReader): StoredDigest | null {
   try {
     return {
       index: fields.integer(),

@@ -29,7 +29,7 @@ import type { PlannedOutbox } from './stored-outbox.ts';
 import { StoredState } from './stored-state.ts';
 import type { GroupId, HostId } from '../ids.ts';
 import type { HostKeys } from '../identity/host-keys.ts';
-import type { Database, GroupChange, GroupRecord } from './database.ts';
+import type { Database, GroupChange, GroupRecord, WholeLog } from './database.ts';
 import { committedIn, storedIn, type CommittedState } from './cross-tab-database.ts';
 
 type Done = (error: RaftError | null) => void;
@@ -381,7 +381,7 @@ export abstract class RecordDatabase implements Database {
   }
 
   /** @internal */
-  async wholeLog(store: GroupId): Promise<CommittedState | null> {
+  async wholeLog(store: GroupId): Promise<WholeLog | null> {
     await this.flush(store);
     return storedIn(this.records(store));
   }

@@ -1,7 +1,8 @@
 /** The part of a group's record that refers to the log of a replaced member, until it is compared with the group. */
 import type { Index } from '../core/types.ts';
 import type { FieldReader } from '../encoding/field-reader.ts';
-import { type GroupId, isGroupId } from '../ids.ts';
+import { type GroupId, isGroupId, type PersonId } from '../ids.ts';
+import type { StoredDigest } from './storage.ts';
 
 export interface RetainedLog {
   /** The local group that holds the log. */
@@ -18,6 +19,19 @@ export interface LostEntries {
   /** False if further lost commands have been compacted. */
   readonly isComplete: boolean;
 }
+
+/** What a retained log inherits from the member that it was taken from. */
+export interface ReplacedMember {
+  /** The user for whom the member was opened. Earlier releases would open a copy with `GroupRecord.account` for anybody. */
+  readonly account?: PersonId;
+  /** The digest of a state that the member had. It is not in the copy's store, where a replay would replace it. */
+  readonly digest?: StoredDigest;
+}
+
+/** Whether commands are those of this browser's user. */
+export type Authorship = 'own' | 'others';
+
+export const isAuthorship = (text: string): text is Authorship => text === 'own' || text === 'others';
 
 const isSessionId = (text: string): text is string => text.length <= 64;
 

@@ -10,13 +10,7 @@ import type { Entry, Index, PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { generationOfLog, yieldedGeneration } from '../../host/log-generation.ts';
 import { newAccess } from '../../identity/derived-keys.ts';
-import {
-  copiedFrom,
-  type Generation,
-  type Recovery,
-  relationOf,
-  sharedLength,
-} from '../../identity/group-generation.ts';
+import { copiedFrom, type Generation, type Recovery, sharedLength } from '../../identity/group-generation.ts';
 import { type HostIdentity, hostSigner } from '../../identity/host-keys.ts';
 import { serverKeyOf } from '../../identity/invite.ts';
 import { signGeneration } from '../../identity/recovery-proof.ts';
@@ -26,7 +20,7 @@ import { type Database, type GroupChange, type GroupRecord, storeOf } from '../.
 import { newGroupId, newMemberId, type SnapshotReader, storeNewMember, writeMember } from '../../storage/new-member.ts';
 import { withAllCommitted } from '../../storage/restore-backup.ts';
 import type { LostEntries } from '../../storage/retained-log.ts';
-import { loadFrom, resultOf } from '../../storage/storage.ts';
+import { loadFrom, resultOf, type StoredDigest } from '../../storage/storage.ts';
 
 /** The state in a backup file or store. Its log may extend beyond its commit index. */
 export interface Backup extends CommittedState {
@@ -117,8 +111,11 @@ export function leavingStoreBehind(record: GroupRecord, generation: Generation):
   const { member } = record;
   const ofLog = generationOfLog(record);
   const staleLog = { member, recoveries: sharedLength(ofLog, generation) };
-  const isApart = relationOf(ofLog, generation) === 'apart';
-  return { generation, staleLog, ...(isApart && { yielded: { member, generation: ofLog } }) };
+  // A rollback moves the recoveries that its file lacks, but the log's signatures depend on where they were.
+  const isPrefix = ofLog.every(
+    ({ id, index }, place) => id === generation[place]?.id && index === generation[place].index,
+  );
+  return { generation, staleLog, ...(!isPrefix && { yielded: { member, generation: ofLog } }) };
 }
 
 /** The decision to retain a log. */
@@ -142,13 +139,13 @@ export async function replaceClonedMember(
   random: RandomBytes,
   inspectLog: (entries: readonly Entry[]) => Retention | null,
 ): Promise<void> {
-  const preserve: PreserveStore = async (state, read) => {
+  const preserve: PreserveStore = async (state, read, digest) => {
     const retention = inspectLog(state.entries);
     if (retention === null) return;
     const { lost } = retention;
     const group = newGroupId(random);
     const member = newMemberId(database.host, random);
-    const { machine, name } = record;
+    const { machine, name, account } = record;
     const access = newAccess(random);
     // The retained group is private: it has a new secret and no signaling server.
     const kept: GroupRecord = {
@@ -158,6 +155,7 @@ export async function replaceClonedMember(
       machine,
       signaling: null,
       origin: { group: record.group, serverKey: serverKeyOf(record.signaling) },
+      replaced: { ...(account !== undefined && { account }), ...(digest && { digest }) },
       ...(lost && { lost }),
       ...(name !== undefined && { name }),
       ...(record.keys && { generation: copiedFrom(record.group, generationOfLog(record)) }),
@@ -190,7 +188,7 @@ function recoveriesBefore(
 }
 
 /** A callback that can preserve the contents of a store before the store is replaced. */
-type PreserveStore = (state: PersistentState, read: SnapshotReader) => Promise<void>;
+type PreserveStore = (state: PersistentState, read: SnapshotReader, digest: StoredDigest | null) => Promise<void>;
 
 async function replace(
   database: Database,
@@ -211,7 +209,7 @@ async function replace(
         if (snapshot) before.readSnapshot(snapshot, offset, length, done);
         else done(new Uint8Array(0));
       });
-    await preserve?.(state, read);
+    await preserve?.(state, read, before.digestSlot?.digest ?? null);
     const { state: next, generation, read: readNext = read } = await renew(state, member);
     await writeMember(database, store, next, readNext, before.outbox);
     await database.updateGroup(record.group, { member, store, generation, openings: [], isCopy: false });

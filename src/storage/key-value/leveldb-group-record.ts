@@ -10,8 +10,8 @@ import { noticeFields, readNotices } from '../../identity/sign-out-notice.ts';
 import { isGroupId, isMemberId, type PersonId } from '../../ids.ts';
 import type { GroupRecord, Sighting } from '../database.ts';
 import { groupTimesFields, readGroupTimes } from '../group-times.ts';
-import { encodeRecord } from '../record-format.ts';
-import { readRetainedLog, retainedLogFields } from '../retained-log.ts';
+import { digestFields, encodeRecord, readDigest } from '../record-format.ts';
+import { isAuthorship, readRetainedLog, type ReplacedMember, retainedLogFields } from '../retained-log.ts';
 import { readRival, rivalFields } from '../rival.ts';
 
 const maxTextLength = 4096;
@@ -58,6 +58,8 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   // The list of keys cannot grow, because it ends with optional fields.
   fields.push(keys?.isUnlisted === true ? true : null);
   fields.push(record.spareStores ?? null);
+  const { replaced, decided = null } = record;
+  fields.push(replaced === undefined ? null : replacedFields(replaced), decided);
   while (fields.at(-1) === null) fields.pop();
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
@@ -122,6 +124,8 @@ export function readGroup(fields: FieldReader): GroupRecord {
     : fields.record((of) => ({ isComplete: of.boolean(), indexes: of.list((list) => list.integer()) }));
   const isUnlisted = !isAbsent() && fields.boolean();
   const spareStores = isAbsent() ? undefined : fields.list((list) => list.text(isGroupId));
+  const replaced = isAbsent() ? undefined : fields.record(readReplaced);
+  const decided = isAbsent() ? undefined : fields.list((list) => list.text(isAuthorship));
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const kept = keptIndexes[place];
@@ -162,7 +166,19 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(yielded && { yielded }),
     ...(lost && { lost }),
     ...(spareStores && { spareStores }),
+    ...(replaced && { replaced }),
+    ...(decided && { decided }),
   };
+}
+
+function replacedFields({ account, digest }: ReplacedMember): unknown[] {
+  return [account ?? null, digest === undefined ? null : digestFields(digest)];
+}
+
+function readReplaced(fields: FieldReader): ReplacedMember {
+  const account = fields.textOrNull(isText) as PersonId | null;
+  const digest = fields.takeNull() ? null : fields.record(readDigest);
+  return { ...(account !== null && { account }), ...(digest && { digest }) };
 }
 
 function readSighting(fields: FieldReader): [string, Sighting] {
