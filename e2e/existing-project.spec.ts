@@ -51,7 +51,7 @@ async function followList(framework: string): Promise<void> {
   await run(`npx --yes ${generator} . --template ${framework}-ts --no-interactive`);
   const packed = await run('npm pack --silent', at(''));
   await run(`npm install -E ./${packed} zod classic-level`);
-  for (const file of ['rules.ts', 'network.ts', `App.${framework}`]) write(`src/${file}`, blockWith(guide, ` ${file}`));
+  for (const file of ['rules.ts', 'options.ts', `App.${framework}`]) write(`src/${file}`, blockWith(guide, ` ${file}`));
   const plugins = blockWith('docs/getting-started.md', 'offline()');
   write('vite.config.ts', plugins + read('vite.config.ts').replace('plugins: [', '$&...plugins, '));
   for (const file of ['worker.js', 'wrangler.json']) {

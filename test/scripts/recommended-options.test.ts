@@ -74,3 +74,15 @@ describe.each(['templates/shared', 'examples/board'])('%s', (folder) => {
     expect(settingsAt(place, nodes)).toEqual(expect.arrayContaining(wanted));
   });
 });
+
+test.each([
+  ['docs/getting-started.md', 'Before you publish'],
+  ['docs/tutorial.md', '4. Build the page'],
+  ['docs/guides/react.md', null],
+  ['docs/guides/vue-and-svelte.md', 'A complete page'],
+])('the complete page in %s opens its group with the recommended options', (page, heading) => {
+  const text = heading === null ? read(page) : sectionOf(page, heading);
+  const code = [...text.matchAll(/```\w+\n(.*?)```/gs)].map(([, block]) => block).join('');
+  const settings = rows.filter(({ place }) => place === openingCall).map(({ setting }) => setting);
+  expect(settings.filter((setting) => !code.includes(setting))).toEqual([]);
+});

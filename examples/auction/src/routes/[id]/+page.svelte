@@ -8,7 +8,8 @@
   const { data } = $props();
   const opened = useOpenGroup(
     openRoom,
-    () => ({ machine: auction, server: data.server }),
+    // A bid that is still unsent when its tab closes should not be placed at the next visit.
+    () => ({ machine: auction, server: data.server, outbox: false }),
     () => data.server,
   );
   const replicated = useReplicated(opened, { initial: () => data.lot });
