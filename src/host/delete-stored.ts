@@ -13,6 +13,7 @@ import {
   type PlacesOf,
   type PlainDeletion,
   type Row,
+  type ServerPlace,
 } from './stored-places.ts';
 
 /** What has the places. A `Platform` is one. */
@@ -101,7 +102,7 @@ async function deleteWithCopies(
   const record = await knownRecord(owner, group);
   const goesWithMember = (): void => undefined;
   skipped.add(group);
-  const own: Record<Exclude<Place, 'serverIndex' | 'serverBackups'>, Step> = {
+  const own: Record<Exclude<Place, ServerPlace>, Step> = {
     ...pageSteps(owner.pagePlaces, kind, group),
     async copies() {
       for (const copy of copiesAmong(await database.groups(), record)) {

@@ -15,6 +15,8 @@ export const places = [
   /** The failed commands that wait for their user's decision. */
   'keptChanges',
   'history',
+  /** A server's checkpoints of users and invites. They outlast the group, so that removed users stay removed. */
+  'serverPermissions',
   /** The member's earlier stores, and a new one that an interrupted recovery has not switched to. */
   'replacedStores',
   /** The group's record with its secrets, and the member's store: log, snapshots and own outbox. */
@@ -22,7 +24,7 @@ export const places = [
   'idleTime',
   /** The invite that `captureInvite` holds until the group is joined. */
   'pendingInvite',
-  /** A server's index entry, with the group's topics, invite keys and feeds. */
+  /** A server's index entry, with the group's topics, invite keys, feed positions and ids of rerun commands. */
   'serverIndex',
   'serverBackups',
 ] as const;
@@ -39,9 +41,12 @@ export type Treatment = 'delete' | 'keep' | 'caller' | 'holder';
 /** `Database.removeGroup` deletes these in one transaction, so no deletion can take the member and keep another. */
 type WithMember = 'member' | 'keptChanges' | 'history';
 
+/** Only the code in `src/server/` can reach these. */
+export type ServerPlace = 'serverPermissions' | 'serverIndex' | 'serverBackups';
+
 /** What every row of `deletions` must be. `deleteStored` reads the rows as this type. */
 export type Row = Readonly<Record<Place, Treatment>> &
-  Readonly<Record<'serverIndex' | 'serverBackups', 'keep' | 'caller'>> &
+  Readonly<Record<ServerPlace, 'keep' | 'caller'>> &
   (
     | Readonly<Record<WithMember | 'replacedStores', 'delete'>>
     | Readonly<Record<WithMember, Exclude<Treatment, 'delete'>>>
@@ -54,6 +59,7 @@ export const deletions = {
     tabOutboxes: 'delete',
     keptChanges: 'delete',
     history: 'delete',
+    serverPermissions: 'keep',
     replacedStores: 'delete',
     member: 'delete',
     idleTime: 'delete',
@@ -68,6 +74,7 @@ export const deletions = {
     tabOutboxes: 'delete',
     keptChanges: 'delete',
     history: 'delete',
+    serverPermissions: 'keep',
     replacedStores: 'delete',
     member: 'delete',
     idleTime: 'delete',
@@ -82,6 +89,7 @@ export const deletions = {
     tabOutboxes: 'delete',
     keptChanges: 'delete',
     history: 'delete',
+    serverPermissions: 'keep',
     replacedStores: 'delete',
     member: 'delete',
     idleTime: 'delete',
@@ -96,6 +104,7 @@ export const deletions = {
     tabOutboxes: 'delete',
     keptChanges: 'delete',
     history: 'delete',
+    serverPermissions: 'keep',
     replacedStores: 'delete',
     member: 'delete',
     idleTime: 'delete',
@@ -110,6 +119,7 @@ export const deletions = {
     tabOutboxes: 'delete',
     keptChanges: 'delete',
     history: 'delete',
+    serverPermissions: 'keep',
     replacedStores: 'delete',
     member: 'delete',
     idleTime: 'delete',
@@ -124,6 +134,7 @@ export const deletions = {
     tabOutboxes: 'delete',
     keptChanges: 'delete',
     history: 'delete',
+    serverPermissions: 'keep',
     replacedStores: 'delete',
     member: 'delete',
     idleTime: 'delete',
@@ -138,6 +149,7 @@ export const deletions = {
     tabOutboxes: 'caller',
     keptChanges: 'caller',
     history: 'keep',
+    serverPermissions: 'keep',
     replacedStores: 'keep',
     member: 'caller',
     idleTime: 'keep',
@@ -152,6 +164,7 @@ export const deletions = {
     tabOutboxes: 'keep',
     keptChanges: 'keep',
     history: 'keep',
+    serverPermissions: 'keep',
     replacedStores: 'delete',
     member: 'keep',
     idleTime: 'keep',
@@ -166,6 +179,7 @@ export const deletions = {
     tabOutboxes: 'keep',
     keptChanges: 'holder',
     history: 'caller',
+    serverPermissions: 'keep',
     replacedStores: 'delete',
     member: 'holder',
     idleTime: 'keep',
@@ -173,13 +187,44 @@ export const deletions = {
     serverIndex: 'keep',
     serverBackups: 'keep',
   },
-  /** A server of any kind deletes a group, or lets it expire. It cannot reach the places of a browser. */
+  /** What a server of any kind completes before `users.erase` resolves. It has no kept changes and no history. */
+  serverErasure: {
+    drafts: 'keep',
+    copies: 'caller',
+    tabOutboxes: 'keep',
+    keptChanges: 'keep',
+    history: 'keep',
+    serverPermissions: 'caller',
+    replacedStores: 'caller',
+    member: 'holder',
+    idleTime: 'keep',
+    pendingInvite: 'keep',
+    serverIndex: 'keep',
+    serverBackups: 'keep',
+  },
+  /** An operator or a backend deletes a group on a server of any kind, which cannot reach the places of a browser. */
   serverDeletion: {
     drafts: 'keep',
-    copies: 'delete',
+    copies: 'caller',
     tabOutboxes: 'keep',
     keptChanges: 'delete',
     history: 'delete',
+    serverPermissions: 'caller',
+    replacedStores: 'delete',
+    member: 'delete',
+    idleTime: 'keep',
+    pendingInvite: 'keep',
+    serverIndex: 'caller',
+    serverBackups: 'keep',
+  },
+  /** A group expires on a server. A copy may have commands that the group lacks, and expires in its own time. */
+  serverExpiry: {
+    drafts: 'keep',
+    copies: 'keep',
+    tabOutboxes: 'keep',
+    keptChanges: 'delete',
+    history: 'delete',
+    serverPermissions: 'caller',
     replacedStores: 'delete',
     member: 'delete',
     idleTime: 'keep',

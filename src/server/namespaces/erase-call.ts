@@ -4,9 +4,12 @@
 import { pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { proposeErasures, tableOf } from '../../features/access-control/member/access-policy.ts';
+import { deleteStored } from '../../host/delete-stored.ts';
 import type { GroupReplica } from '../../host/group-replica.ts';
 import type { GroupId, PersonId } from '../../ids.ts';
 import { CarriedRights } from '../hosting/recovery/carried-rights.ts';
+import { deleteCopies } from '../hosting/groups/group-deletion.ts';
+import { deleteOrphanedStores } from '../hosting/groups/orphaned-stores.ts';
 import type { ServerDeps } from '../hosting/groups/server-deps.ts';
 import { enableAccounts } from './join-call.ts';
 
@@ -31,16 +34,28 @@ export function enableErasure(deps: ServerDeps, id: GroupId): Promise<ErasurePro
   });
 }
 
-/** Waits until the member has discarded its history, and then erases the user from the namespace's other records. */
+/** Waits until the member has discarded its history, and then deletes what the table of places says. */
 export function finishErasure(deps: ServerDeps, { group, user }: ErasureRequest): Promise<ErasureProgress> {
-  return withReplica(deps, group, async ({ member, lastSeen }) => {
+  return withReplica(deps, group, async ({ member, lastSeen, isSecondary }) => {
     const { raft, snapshots, machine } = member.components;
     if (!(await holdsSoon(deps, () => !snapshots.erasure.isPending))) {
       if ((await deps.groups.load(group))?.feeds.needsLogBefore(machine.erasedAt) === true) return 'feeds';
       return raft.snapshot?.index === raft.lastIndex ? 'entry' : 'snapshot';
     }
-    await deps.database.updateGroup(group, { seen: lastSeen.forgetNames() });
-    await deps.index.rewriteCheckpoints(({ table, index }) => table && new CarriedRights(table).erase(user, index));
+    const { database, index, host } = deps;
+    const replicas = host.internals().groups.get(group)?.replicas;
+    // A replica in memory is catching up, while the store still has a rolled-back log.
+    if (isSecondary || replicas === undefined) return 'leader';
+    await database.updateGroup(group, { seen: lastSeen.forgetNames() });
+    await deleteStored({ database }, 'serverErasure', group, {
+      copies: () => deleteCopies(deps, (origin) => origin === group || index.former.has(origin)),
+      serverPermissions: () =>
+        index.rewriteCheckpoints(({ table, index: last }) => table && new CarriedRights(table).erase(user, last)),
+      async replacedStores() {
+        await replicas.change(() => deleteStored({ database }, 'storeReplacement', group));
+        await deleteOrphanedStores(database);
+      },
+    });
     return 'done';
   });
 }

@@ -130,6 +130,26 @@ export class BaseLevelDatabase extends RecordDatabase implements AsyncDisposable
     });
   }
 
+  /** Returns the names of all stores, whether or not a record names them. It reads one key of each. @internal */
+  storeIds(): Promise<readonly GroupId[]> {
+    return inLevelDb('reading the list of stores', async () => {
+      const stores: GroupId[] = [];
+      // Every store has a hard state.
+      for (let gte = 'hardStates!'; ;) {
+        const [key] = await this.#connection.read((level) => level.keys({ gte, lt: 'hardStates!~', limit: 1 }).all());
+        if (key === undefined) return stores;
+        const store = key.slice(key.indexOf('!') + 1, key.lastIndexOf('!')) as GroupId;
+        stores.push(store);
+        gte = orderedRange('hardStates', store, 0, Number.POSITIVE_INFINITY).lt;
+      }
+    });
+  }
+
+  /** Returns whether anything has read or written a store since the database was opened. @internal */
+  hasUsed(store: GroupId): boolean {
+    return this.#ownerships.has(store);
+  }
+
   override async addGroup(record: GroupRecord): Promise<void> {
     validateGroupRecord(record, 'record');
     await inLevelDb(`storing the group ${record.group}`, async () => {

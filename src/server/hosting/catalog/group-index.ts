@@ -407,13 +407,20 @@ export class GroupIndex {
     });
   }
 
-  /** Replaces the table of users in each retained checkpoint, including those of expired and deleted groups. */
-  rewriteCheckpoints(rewrite: (checkpoint: RightsCheckpoint) => RightsCheckpoint['table']): Promise<void> {
+  /**
+   * Replaces the table of users in each retained checkpoint, including those of expired and deleted groups.
+   * @param only the one group whose checkpoint to change
+   */
+  rewriteCheckpoints(
+    rewrite: (checkpoint: RightsCheckpoint) => RightsCheckpoint['table'],
+    only?: GroupId,
+  ): Promise<void> {
     return this.#changes.run(async () => {
-      for (const [key, text] of await this.#database.notes(checkpointPrefix)) {
+      for (const [key, text] of await this.#database.notes(only ? checkpointKey(only) : checkpointPrefix)) {
         const checkpoint = decodeRecord(`the ${key}`, fromBase64Url(text), readCheckpoint);
         const fields = checkpointFields({ ...checkpoint, table: rewrite(checkpoint) });
-        await this.#database.writeNotes([[key, toBase64Url(encodeRecord(fields))]]);
+        const rewritten = toBase64Url(encodeRecord(fields));
+        if (rewritten !== text) await this.#database.writeNotes([[key, rewritten]]);
       }
     });
   }

@@ -9,7 +9,7 @@ import { deriveTopic } from '../../../identity/derived-keys.ts';
 import type { GroupId, HostId } from '../../../ids.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 import type { BackupFolder, Manifest } from '../backup/backup-folder.ts';
-import { CarriedRights } from '../recovery/carried-rights.ts';
+import { CarriedRights, withoutNames } from '../recovery/carried-rights.ts';
 import type { RightsCheckpoint } from '../catalog/checkpoint.ts';
 import { checkpointOfStore } from '../recovery/store-replay.ts';
 import { backendOwner, type GroupIndex, type IndexEntry } from '../catalog/group-index.ts';
@@ -52,7 +52,8 @@ export async function adoptManifests(
     if (manifest === null || !(manifest.isDeleted || index.tombstones.has(group))) continue;
     const { owner, access, usedAt, checkpoint, isDeleted } = manifest;
     const isOfBackend = owner === backendOwner;
-    if (isOfBackend && isDeleted && !index.tombstones.has(group)) await index.retainCheckpoint(group, checkpoint);
+    const hasExpired = isOfBackend && isDeleted && !index.tombstones.has(group);
+    if (hasExpired) await index.retainCheckpoint(group, checkpoint && withoutNames(checkpoint));
     traces.push({ group, isOfBackend, topic: await deriveTopic(group, access), usedAt: usedAt ?? 0 });
   }
   await adopt(index, name, traces);

@@ -8,6 +8,7 @@
  */
 import { replaceMember } from '../../../features/recovery/new-generation.ts';
 import { RaftError } from '../../../errors.ts';
+import { deleteStored } from '../../../host/delete-stored.ts';
 import { randomBytes } from '../../../identity/crypto.ts';
 import { type GroupId, hostOf } from '../../../ids.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
@@ -76,7 +77,6 @@ async function replaceFormerMember(database: LevelDatabase, index: GroupIndex, g
     return;
   }
   // The server has only an invite, which the next page sends again.
-  if (record.store !== undefined) await database.removeGroup(record.store);
-  await database.removeGroup(group);
+  await deleteStored({ database }, 'failedJoin', group);
   if (!isAwaited) await index.remove(group);
 }

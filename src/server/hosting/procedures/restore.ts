@@ -12,6 +12,7 @@ import { dirname } from 'node:path';
 import { configurationIn, isMember } from '../../../core/configuration.ts';
 import { emptyState } from '../../../core/initial-state.ts';
 import { RaftError } from '../../../errors.ts';
+import { deleteStored } from '../../../host/delete-stored.ts';
 import { type Generation, relationOf } from '../../../identity/group-generation.ts';
 import { noKeys } from '../../../identity/stored-keys.ts';
 import type { GroupId } from '../../../ids.ts';
@@ -21,6 +22,7 @@ import { type Backup, replaceMember } from '../../../features/recovery/new-gener
 import { newMemberId, storeNewMember } from '../../../storage/new-member.ts';
 import { BackupFolder, type Manifest } from '../backup/backup-folder.ts';
 import { type FolderContent, openBackup, type OpenedBackup, readGroup } from '../backup/folder-content.ts';
+import { withoutNames } from '../recovery/carried-rights.ts';
 import { isLoadable, withLogOf } from '../recovery/damaged-copy.ts';
 import { latestOf } from '../catalog/checkpoint.ts';
 import {
@@ -90,8 +92,10 @@ export async function awaitRestore(
     manifests.set(group, manifest);
     const secrets = manifest ?? (await readGroup(folder, group, stores)).newest?.record;
     if (secrets === undefined || (await isStored(database, group))) continue;
-    await index.retainCheckpoint(group, manifest?.checkpoint ?? null);
-    if (manifest?.isDeleted === true || index.tombstones.has(group)) continue;
+    const checkpoint = manifest?.checkpoint ?? null;
+    const isDeleted = manifest?.isDeleted === true || index.tombstones.has(group);
+    await index.retainCheckpoint(group, checkpoint && isDeleted ? withoutNames(checkpoint) : checkpoint);
+    if (isDeleted) continue;
     const { access, rooms = [] } = secrets;
     await index.add({ group, access, rooms }, { owner: manifest?.owner ?? null, usedAt: 0, restore: 'awaited' });
     await restoreFeeds(index, group, manifest);
@@ -361,7 +365,8 @@ async function importGroup(
     if (before === null || stored === null) {
       const member = newMemberId(stores.host, random);
       const record = { group, member, access, signaling: null, generation: backup?.generation ?? [], ...change };
-      if (before?.store !== undefined) await stores.removeGroup(before.store);
+      // `storeNewMember` deletes only the record, and the store that is named after the group.
+      if ((before?.store ?? before?.spareStores) !== undefined) await deleteStored({ database }, 'failedJoin', group);
       await storeNewMember(stores, record, source?.state ?? emptyState([]), source?.read);
       return record;
     }

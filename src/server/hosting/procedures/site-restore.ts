@@ -22,6 +22,7 @@ import type { IndexEntry } from '../catalog/group-index.ts';
 import { checkKeys } from '../catalog/server-keys.ts';
 import { deleteGroup } from '../groups/group-deletion.ts';
 import type { ServerDeps } from '../groups/server-deps.ts';
+import { withoutNames } from '../recovery/carried-rights.ts';
 import { logLostCommands } from '../recovery/lost-commands.ts';
 import { readFile, readStore, replay } from '../recovery/store-replay.ts';
 import { isMoreUpToDate } from '../recovery/uncommitted-tail.ts';
@@ -41,7 +42,12 @@ export async function applyPlan(deps: ServerDeps, plan: RestorePlan): Promise<Ap
   });
   const changesKey = unknownKeyOf(plan.keys.host, await hostKeysOf(database, index)) !== null;
   const deletedAgain = await adoptTombstones(deps, plan.tombstones);
-  for (const [group, { checkpoint }] of plan.absent) await index.retainCheckpoint(group, checkpoint);
+  for (const [group, { checkpoint }] of plan.absent) {
+    await index.retainCheckpoint(
+      group,
+      checkpoint && index.tombstones.has(group) ? withoutNames(checkpoint) : checkpoint,
+    );
+  }
   const imported: GroupId[] = [];
   for (const [group, manifest] of plan.groups) {
     if (index.tombstones.has(group)) continue;

@@ -11,6 +11,7 @@ import { AccessTable } from '../../../features/access-control/table/access-table
 import { maxFrameBytes } from '../../../transport/link.ts';
 import type { Author } from '../../../machine/author.ts';
 import { eraseUser } from '../../../features/access-control/table/erase-operations.ts';
+import type { RightsCheckpoint } from '../catalog/checkpoint.ts';
 
 /** The maximum size of the encoded table. It leaves space in a frame for the enclosing message. */
 const maxTableBytes = maxFrameBytes - 512 * 1024;
@@ -109,6 +110,11 @@ export class CarriedRights extends AccessTable {
       entry({ kind: 'access-control', version: 1, body }),
     ];
   }
+}
+
+/** Returns the checkpoint as a server retains it for a deleted or expired group: without names and labels. */
+export function withoutNames(checkpoint: RightsCheckpoint): RightsCheckpoint {
+  return { ...checkpoint, table: checkpoint.table && new CarriedRights(checkpoint.table).anonymize().encode() };
 }
 
 interface GenerationStart {
