@@ -23,7 +23,10 @@ import type { HostId } from '../ids.ts';
 /** The host treats states, commands and results as opaque. `OpenGroups` restores their types for the application. */
 export type AnyMachine = MachineDefinition<unknown, never, unknown>;
 export type AnyGroup = Group<unknown, never, unknown>;
-export type AnyReplica = Replica<unknown, never, unknown> & { readonly isSecondary: boolean };
+export type AnyReplica = Replica<unknown, never, unknown> & {
+  readonly isSecondary: boolean;
+  readonly record: GroupRecord;
+};
 
 /** What is known about a group before its first replica exists. */
 export interface OpeningGroup {

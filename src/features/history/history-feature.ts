@@ -3,20 +3,20 @@ import { integerInRange, object } from '../../arguments.ts';
 import { supportsGzip } from '../../encoding/gzip.ts';
 import { RaftError } from '../../errors.ts';
 import { type GroupHistory, type HistoryEntry, unsupportedHistory } from '../../group/history.ts';
+import { warnOnce } from '../../group/ignored-options.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { AnyReplica, GroupFeature } from '../../host/feature.ts';
+import type { Generation } from '../../identity/group-generation.ts';
 import type { HistoryRecord, HistoryStore } from '../../storage/history-store.ts';
 import { IndexedDbHistory } from '../../storage/indexeddb/indexeddb-history.ts';
+import { DeletionGuard } from './deletion-guard.ts';
 import { readMigrated, readRaw } from './history-reader.ts';
 import { HistoryWriter } from './history-writer.ts';
+import { LogPositions } from './log-position.ts';
+import { maxWaitMs, minPauseMs, pauseMsFor } from './pauses.ts';
 import { decodeState } from './state-codec.ts';
 import { type SeenState, StateWatch } from './state-watch.ts';
 
-const minPauseMs = 2000;
-/** A large state waits for a longer pause: 20 s for 1 MB. */
-const bytesPerPauseMs = 50;
-/** The longest time without a stored state in a group that never pauses. */
-const maxWaitMs = 60_000;
 const expiryIntervalMs = 60 * 60 * 1000;
 
 type EntryId = Pick<HistoryEntry, 'at'>;
@@ -30,20 +30,30 @@ const entryOf = ({ at, form, bytes, lostBytes }: HistoryRecord): HistoryEntry =>
   isBeforeLoss: lostBytes !== undefined,
 });
 
-export function createHistory(context: FeatureContext): GroupFeature & { readonly history: GroupHistory<unknown> } {
+function withoutHistory(requirement: string): { readonly history: GroupHistory<unknown> } {
+  warnOnce(new Set(), `this page keeps no history: the \`history\` option needs ${requirement}`);
+  return { history: unsupportedHistory(requirement) };
+}
+
+export function createHistory(
+  context: FeatureContext,
+  generation: () => Generation,
+): GroupFeature & { readonly history: GroupHistory<unknown> } {
   const { group } = context.record;
   const { history: source } = context.platform.database;
   // An application may have chosen other storage to keep clear text off the disk.
-  if (source === undefined) return { history: unsupportedHistory('IndexedDB, and not memory or custom storage') };
-  if (!('apply' in context.machine)) return { history: unsupportedHistory('a machine from `defineMachine`') };
-  if (!supportsGzip()) return { history: unsupportedHistory('a browser with `CompressionStream`') };
-  return new HistoryFeature(context, 'use' in source ? new IndexedDbHistory(source, group) : source(group));
+  if (source === undefined) return withoutHistory('IndexedDB, and not memory or custom storage');
+  if (!('apply' in context.machine)) return withoutHistory('a machine from `defineMachine`');
+  if (!supportsGzip()) return withoutHistory('a browser with `CompressionStream`');
+  const store = 'use' in source ? new IndexedDbHistory(source, group) : source(group);
+  return new HistoryFeature(context, store, new LogPositions(generation));
 }
 
 class HistoryFeature implements GroupFeature {
   readonly #context: FeatureContext;
   readonly #store: HistoryStore;
   readonly #writer: HistoryWriter;
+  readonly #positions: LogPositions;
   readonly #watches = new WeakMap<AnyReplica, StateWatch>();
   /** The watch of the visible replica; undefined before the start and after the close. */
   #watch: StateWatch | undefined;
@@ -61,6 +71,7 @@ class HistoryFeature implements GroupFeature {
       this.#whileOpen(async () => {
         // The user may be about to restore, and must be able to come back.
         this.#flush();
+        this.#writer.stopWaiting();
         const records = await this.#writer.list();
         return records.map(entryOf).reverse();
       }),
@@ -72,14 +83,16 @@ class HistoryFeature implements GroupFeature {
     },
   };
 
-  constructor(context: FeatureContext, store: HistoryStore) {
+  constructor(context: FeatureContext, store: HistoryStore, positions: LogPositions) {
     this.#context = context;
     this.#store = store;
-    this.#writer = new HistoryWriter(context, store);
+    this.#writer = new HistoryWriter(context, store, new DeletionGuard(context, store, positions));
+    this.#positions = positions;
   }
 
   onReplicaCreated(replica: AnyReplica): void {
-    this.#watches.set(replica, new StateWatch(replica, this.#context.platform.clock));
+    this.#positions.add(replica);
+    this.#watches.set(replica, new StateWatch(replica, this.#context.platform.clock, this.#positions));
   }
 
   /** Runs before the group has any link, so the first state is the one that this browser has stored. */
@@ -87,8 +100,8 @@ class HistoryFeature implements GroupFeature {
     const { replicas, platform } = this.#context;
     if (replicas.isStopped()) return;
     this.#watch = this.#watches.get(replicas.visible);
-    this.#cancelExpiry = platform.clock.every(expiryIntervalMs, () => this.#writer.expire());
-    this.#writer.expire();
+    this.#cancelExpiry = platform.clock.every(expiryIntervalMs, () => this.#writer.tidy());
+    this.#writer.tidy();
     this.onGroupChanged();
   }
 
@@ -124,23 +137,29 @@ class HistoryFeature implements GroupFeature {
     this.#watch = undefined;
     this.#cancelPause?.();
     this.#cancelExpiry?.();
+    this.#writer.close();
   }
 
   /** A command does not restart the timer, which would cost more than the rest of its work here. */
   #flushAfterPause(deadline: number): void {
     const { clock } = this.#context.platform;
-    const pauseMs = Math.max(minPauseMs, (this.#latest?.bytes ?? 0) / bytesPerPauseMs);
-    const waitMs = Math.min(deadline, this.#changedAt + pauseMs) - clock.now();
+    const pauseEnd = this.#changedAt + pauseMsFor(this.#latest?.bytes ?? 0);
+    const waitMs = Math.min(deadline, pauseEnd) - clock.now();
     // The state may shrink meanwhile, and then needs a shorter pause.
-    if (waitMs >= 1)
+    if (waitMs >= 1) {
       this.#cancelPause = clock.after(Math.min(waitMs, minPauseMs), () => this.#flushAfterPause(deadline));
-    else this.#flush();
+      return;
+    }
+    const isBusy = pauseEnd - clock.now() >= 1;
+    this.#flush(isBusy);
+    // The writer may skip the state of a busy group, so that state still needs its pause.
+    if (isBusy) this.#flushAfterPause(clock.now() + maxWaitMs);
   }
 
-  #flush(): void {
+  #flush(isBusy = false): void {
     this.#cancelPause?.();
     this.#cancelPause = undefined;
-    for (const state of this.#watch?.take() ?? []) this.#writer.add(state);
+    this.#writer.add(this.#watch?.take() ?? [], isBusy);
   }
 
   /** Rejects with the reason why the group has stopped, also if that happens during the call. */

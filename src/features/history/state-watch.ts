@@ -9,7 +9,8 @@ import type { Clock } from '../../clock.ts';
 import type { Index } from '../../core/types.ts';
 import type { AnyReplica } from '../../host/feature.ts';
 import type { MachineInstance } from '../../machine/machine.ts';
-import type { HistoryRecord } from '../../storage/history-store.ts';
+import type { HistoryRecord, LogPosition } from '../../storage/history-store.ts';
+import type { LogPositions } from './log-position.ts';
 import { isLargeLoss } from './thinning.ts';
 
 /** A committed state in memory. Its `bytes` are 0 if an earlier copy of Flotilla has defined the machine. */
@@ -17,6 +18,10 @@ export interface SeenState extends Pick<HistoryRecord, 'at' | 'erasedAt' | 'vers
   readonly instance: Pick<MachineInstance<unknown, unknown>, 'snapshot'>;
   /** Whether an in-memory replica saw it, which may have lagged behind the primary tab. */
   readonly isSecondary: boolean;
+  /** The entry at which this tab first had the state. */
+  readonly position: LogPosition;
+  /** The last entry at which this tab has had the state so far. */
+  lastIndex: Index;
   /** When the next state was seen; null for the current one. */
   replacedAt: number | null;
   /** Whether a replay has passed it on the way to an upgrade. The history may be beyond that upgrade already. */
@@ -50,6 +55,7 @@ function extend(burst: Burst, state: SeenState): void {
 export class StateWatch {
   readonly #replica: AnyReplica;
   readonly #clock: Clock;
+  readonly #positions: LogPositions;
   #phase: { readonly kind: 'replaying'; readonly until: Index | null } | { readonly kind: 'live' } = {
     kind: 'replaying',
     until: null,
@@ -58,11 +64,13 @@ export class StateWatch {
   /** States from before the burst, which should be stored without waiting for a pause. */
   #urgent: SeenState[] = [];
 
-  constructor(replica: AnyReplica, clock: Clock) {
+  constructor(replica: AnyReplica, clock: Clock, positions: LogPositions) {
+    this.#positions = positions;
     this.#replica = replica;
     this.#clock = clock;
     replica.member.components.applier.onApplied = (index, mayHaveChanged) => {
-      if (mayHaveChanged) this.#capture();
+      if (mayHaveChanged) this.#capture(index);
+      else if (this.#burst !== null) this.#burst.latest.lastIndex = index;
       this.#reach(index);
     };
   }
@@ -87,7 +95,7 @@ export class StateWatch {
     const { raft, applier } = replica.member.components;
     if (applier.refusal !== null || applier.isStarting || !(replica.hasState || replica.hasJoined)) return;
     this.#phase = { kind: 'replaying', until: raft.commit };
-    this.#capture();
+    this.#capture(applier.appliedIndex);
     this.#reach(applier.appliedIndex);
   }
 
@@ -110,7 +118,7 @@ export class StateWatch {
     if (this.#phase.kind === 'live') this.#urgent.push(state);
   }
 
-  #capture(): void {
+  #capture(index: Index): void {
     const { machine } = this.#replica.member.components;
     const { version, erasedAt, isUnidentified } = machine;
     const instance = machine.forkInstance();
@@ -118,7 +126,19 @@ export class StateWatch {
     const { form, stateBytes: bytes = 0 } = instance.inner ?? instance;
     const at = Math.floor(this.#clock.wallTime());
     const { isSecondary } = this.#replica;
-    const state: SeenState = { at, erasedAt, version, form, bytes, instance, isSecondary, replacedAt: null };
+    const position = this.#positions.of(this.#replica, index);
+    const state: SeenState = {
+      at,
+      erasedAt,
+      version,
+      form,
+      bytes,
+      instance,
+      isSecondary,
+      position,
+      lastIndex: index,
+      replacedAt: null,
+    };
     const burst = this.#burst;
     if (burst === null) {
       this.#burst = burstFrom(state);

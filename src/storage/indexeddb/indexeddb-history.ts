@@ -8,13 +8,20 @@
 import type { RaftError } from '../../errors.ts';
 import type { GroupId } from '../../ids.ts';
 import { isBytes } from '../../realms.ts';
-import type { HistoryChange, HistoryRecord, HistoryStore } from '../history-store.ts';
+import type { HistoryChange, HistoryHead, HistoryRecord, HistoryStore } from '../history-store.ts';
 import { dataKind, deleteHistory, historyRange, recordKind } from './history-keys.ts';
-import { type DatabaseUser, indexedDbError, readAtOnce, writeAtOnce } from './indexeddb-connection.ts';
+import { type DatabaseUser, indexedDbError, isDuplicateKey, readAtOnce, writeAtOnce } from './indexeddb-connection.ts';
 
 const reading = 'reading the history';
 const writing = 'writing the history';
 const clearedKind = 'history-cleared';
+/**
+ * A head is added under `[group, headKind, revision]`, which fails if that key exists. A transaction cannot read before
+ * it writes, because a frozen page would then block the other tabs.
+ */
+const headKind = 'history-head';
+/** How many revisions stay, and so refuse the write of a tab that was frozen right after it had read an older one. */
+const keptRevisions = 200;
 /** Above Chromium's threshold, with a margin for its own compression. */
 const minArrayBytes = 68 * 1024;
 
@@ -31,6 +38,26 @@ export class IndexedDbHistory implements HistoryStore {
 
   #keyOf(kind: string, { erasedAt, at }: HistoryRecord): IDBValidKey {
     return [this.#group, kind, erasedAt, at];
+  }
+
+  /** The epoch takes the place of revision 0. */
+  get #epochKey(): IDBValidKey {
+    return [this.#group, headKind, 0];
+  }
+
+  async head(): Promise<HistoryHead | null> {
+    const [cursor, epoch] = await this.#connection.use(reading, (database) =>
+      readAtOnce(database, 'chunks', (store) =>
+        Promise.all([
+          store.openCursor(historyRange(this.#group, headKind), 'prev'),
+          store.get(IDBKeyRange.only(this.#epochKey)),
+        ]),
+      ),
+    );
+    if (cursor === null) return null;
+    // The key decides, so that a damaged value cannot make every write conflict.
+    const revision = Number(cursor.key.at(-1));
+    return { ...(Object(cursor.value) as HistoryHead), revision, epoch: typeof epoch === 'string' ? epoch : undefined };
   }
 
   async list(): Promise<HistoryRecord[]> {
@@ -60,11 +87,13 @@ export class IndexedDbHistory implements HistoryStore {
     return isBytes(data) ? data : new Uint8Array(await (data as Blob).arrayBuffer());
   }
 
-  async write({ remove, put }: HistoryChange, mayWrite: () => boolean): Promise<void> {
+  async write({ head, newEpoch, remove, put }: HistoryChange, mayWrite: () => boolean): Promise<boolean> {
     const removed = [...remove, ...this.#withoutData];
     const writeAs = (wrap: (data: Uint8Array) => unknown): Promise<RaftError | null> =>
       this.#tryWrite((store) => {
         if (!mayWrite()) return;
+        if (head !== undefined) this.#addHead(store, head);
+        if (newEpoch !== undefined) store.put(newEpoch, this.#epochKey);
         for (const record of removed) {
           store.delete(this.#keyOf(recordKind, record));
           store.delete(this.#keyOf(dataKind, record));
@@ -76,13 +105,24 @@ export class IndexedDbHistory implements HistoryStore {
       });
     let error = await writeAs((data) => (data.length < minArrayBytes ? new Blob([data.slice()]) : data));
     // A private window of Safari may refuse a `Blob`.
-    if (error?.code === 'STORAGE_FAILED') error = await writeAs((data) => data);
+    if (error?.code === 'STORAGE_FAILED' && !isDuplicateKey(error.cause)) error = await writeAs((data) => data);
+    if (isDuplicateKey(error?.cause)) return false;
     if (error !== null) throw error;
     // A tab that was frozen during a sign-out can write before it learns that the group is gone.
     const groups = await this.#connection.use(reading, (database) =>
       readAtOnce(database, 'groups', (store) => store.count(this.#group)),
     );
-    if (groups === 0) await this.#deleteAll();
+    if (groups === 0) {
+      await this.#deleteAll();
+      await this.#tryWrite((store) => store.delete(historyRange(this.#group, headKind)));
+    }
+    return true;
+  }
+
+  #addHead(store: IDBObjectStore, head: HistoryHead): void {
+    store.add(head, [this.#group, headKind, head.revision]);
+    const outdated = head.revision - keptRevisions;
+    if (outdated > 0) store.delete([this.#group, headKind, outdated]);
   }
 
   /** Resolves with the error. If that reached `use`, it would delete all earlier states to make room for this one. */

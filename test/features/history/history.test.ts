@@ -115,9 +115,9 @@ test('reads states in development mode', async () => {
 test('a secondary tab reads the history, and continues it after a takeover', async () => {
   const { cluster, a, b } = await openNotes({ members: 2, tabs: 2 });
   await b.propose('a');
-  expect(await statesOf(b.group)).toEqual([]);
-  await cluster.advance(2100);
   expect(await statesOf(b.group)).toEqual([['a']]);
+  await cluster.advance(2100);
+  expect(await statesOf(a.group)).toEqual([['a']]);
   await b.propose('b');
   await a.close();
   await b.propose([]);

@@ -78,7 +78,7 @@ export class VirtualDatabase extends MemoryDatabase {
   }
 
   override removeGroup(group: GroupId): Promise<void> {
-    this.#histories.get(group)?.states.clear();
+    this.#histories.get(group)?.remove();
     return super.removeGroup(group);
   }
 
