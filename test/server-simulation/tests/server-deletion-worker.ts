@@ -4,8 +4,11 @@ import { parentPort } from 'node:worker_threads';
 import { enterRoom } from '../../../src/features/rooms/enter-room.ts';
 import { openByAccount } from '../../../src/features/server-client/account-room.ts';
 import type { Group } from '../../../src/group/group.ts';
+import { randomBytes } from '../../../src/identity/crypto.ts';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
+import { readStore } from '../../../src/server/hosting/recovery/store-replay.ts';
 import type { Operations } from '../../../src/server/namespaces/operations.ts';
+import { newGroupId, storeNewMember, writeMember } from '../../../src/storage/new-member.ts';
 import { Dice } from '../../../toolkit/world/dice.ts';
 import { Scheduler } from '../../../toolkit/world/scheduler.ts';
 import { textsIn } from '../../server/stored-texts.ts';
@@ -28,7 +31,8 @@ export interface DeletionRun {
     | 'onlyOlderBrowser'
     | 'fork'
     | 'expiry'
-    | 'restoredGroup';
+    | 'restoredGroup'
+    | 'leftovers';
   /** The server loses power when this write is durable, counted from the first rollback. */
   readonly crashAfter?: number;
 }
@@ -199,6 +203,23 @@ class Scripts {
       await this.#erase();
       await this.#expectStored([kept]);
     }
+  }
+
+  /** The store is duplicated as a copy, and as the orphan that a crash of release 0.9.0 could leave. */
+  async leftovers(): Promise<void> {
+    await this.#begin();
+    await this.#inBackend(async ({ id }) => {
+      const { database } = this.#server.run?.namespaces?.find(name)?.core.deps ?? assert.fail('the name is closed');
+      const record = (await database.group(id)) ?? assert.fail();
+      const { state, read } = (await readStore(database, record)) ?? assert.fail();
+      const copy = { ...record, group: newGroupId(randomBytes), origin: { group: id, serverKey: null } };
+      await storeNewMember(database, copy, state, read);
+      await writeMember(database, newGroupId(randomBytes), state, read);
+    });
+    await this.#server.whileDown(() => Promise.resolve());
+    await this.#erase();
+    await this.#expectStored([kept]);
+    assert.equal((await this.#operate((operations) => operations.groups())).length, 1);
   }
 
   async #untilWritable(user: string): Promise<readonly string[]> {

@@ -34,6 +34,7 @@ test.each<[string, DeletionRun['script']]>([
   ['an erasure completes after rollbacks have moved the previous one', 'movedErasure'],
   ['a recovery takes no erased command from a browser that is behind', 'olderBrowser'],
   ['an expired group returns with erased commands from such a browser, until the next erasure', 'onlyOlderBrowser'],
+  ['an erasure deletes a copy, and a store that no record names', 'leftovers'],
   ['a merge keeps an erasure and its removal', 'fork'],
   ['an expiry leaves no text after a rollback', 'expiry'],
   ['a deletion leaves no name after a restore, and the next restore brings none back', 'restoredGroup'],
