@@ -1,8 +1,31 @@
-/** Deletes the text that `trackSync` keeps outside a group's database, when the group is deleted. */
-import type { GroupId } from '../ids.ts';
+/**
+ * The keys of the text that `trackSync` keeps outside a group's database, and its deletion.
+ *
+ * A tracker writes drafts to `localStorage` only while the group's mark names its user. Trackers up to 0.9.0 look only
+ * whether the first mark exists, also after they have stopped. A change of account therefore moves the mark to a second
+ * key, so that such a tab of the previous user cannot store a draft again.
+ */
+import type { Deletion } from '../host/stored-places.ts';
+import { type GroupId, isGroupId } from '../ids.ts';
 
-/** With a group's id, the key in `localStorage` which says that the group is tracked. */
-export const trackedMarkPrefix = 'flotilla.kept.';
+/** Web Storage that never throws, and has no fallback. */
+export interface TextStorage {
+  keys(): readonly string[];
+  get(key: string): string | null;
+  /** Returns false if the storage is full, blocked or missing. */
+  set(key: string, value: string): boolean;
+  delete(key: string): void;
+}
+
+/** Where a page has drafts. A `SyncEnvironment` is one. */
+export interface DraftPlaces {
+  readonly localStorage: TextStorage;
+  readonly sessionStorage: TextStorage;
+  readonly memory: { erase(group: GroupId): void };
+}
+
+const firstMark = 'flotilla.kept.';
+const movedMark = 'flotilla.drafts.';
 
 /** The start of the keys of a group's drafts. The starter of 0.8.0 has the same keys. */
 export const draftPrefix = (group: GroupId): string => `draft ${group} `;
@@ -10,29 +33,70 @@ export const draftPrefix = (group: GroupId): string => `draft ${group} `;
 /** Each erases a group's text from this page's memory. */
 export const memoryErasers: Set<(group: GroupId) => void> = /* @__PURE__ */ new Set();
 
+/** Returns the key in `localStorage` which says that a group is tracked, and for which user. */
+export function markKeyOf(storage: TextStorage, group: GroupId): string {
+  return (storage.get(movedMark + group) === null ? firstMark : movedMark) + group;
+}
+
+/** Returns the group whose mark has this key, if it is one. */
+export function groupOfMark(key: string): GroupId | undefined {
+  const prefix = [firstMark, movedMark].find((start) => key.startsWith(start));
+  const group = prefix && key.slice(prefix.length);
+  return isGroupId(group) ? group : undefined;
+}
+
+/** @param open returns the storage. Even that throws if the user has blocked it. */
+export function textStorage(open: () => Storage): TextStorage {
+  function attempt<Value>(use: (storage: Storage) => Value, otherwise: Value): Value {
+    try {
+      return use(open());
+    } catch {
+      return otherwise;
+    }
+  }
+  return {
+    keys: () => attempt((storage) => Object.keys(storage), []),
+    get: (key) => attempt((storage) => storage.getItem(key), null),
+    set: (key, value) =>
+      attempt((storage) => {
+        storage.setItem(key, value);
+        return true;
+      }, false),
+    delete: (key) => attempt((storage) => storage.removeItem(key), undefined),
+  };
+}
+
 /** Removes a group's items from a list that the starter of 0.8.0 has stored. */
-function eraseStarterItems(key: string, group: GroupId): void {
+function deleteStarterItems(storage: TextStorage, key: string, group: GroupId): void {
   try {
-    const items = JSON.parse(localStorage.getItem(key) ?? '') as { readonly board: unknown }[];
+    const items = JSON.parse(storage.get(key) ?? '') as { readonly board: unknown }[];
     const others = items.filter(({ board }) => board !== group);
-    if (others.length === 0) localStorage.removeItem(key);
-    else localStorage.setItem(key, JSON.stringify(others));
+    if (others.length === 0) storage.delete(key);
+    else storage.set(key, JSON.stringify(others));
   } catch {
     // The item is no such list.
   }
 }
 
-export function eraseKeptText(group: GroupId): void {
-  for (const erase of memoryErasers) erase(group);
-  try {
-    // Without the mark, such keys belong to the application's own code.
-    if (localStorage.getItem(trackedMarkPrefix + group) === null) return;
-    for (const key of Object.keys(localStorage)) {
-      if (key.startsWith(draftPrefix(group))) localStorage.removeItem(key);
-      else if (/^(refused cards|waiting changes)/.test(key)) eraseStarterItems(key, group);
-    }
-    localStorage.removeItem(trackedMarkPrefix + group);
-  } catch {
-    // `localStorage` is blocked or missing.
+/** Deletes what only this tab has. Each tab calls it when it sees that another has deleted the group's mark. */
+export function deleteDraftsOfTab({ sessionStorage, memory }: DraftPlaces, group: GroupId): void {
+  memory.erase(group);
+  for (const key of sessionStorage.keys()) {
+    // The tracker's notes are empty. Another value belongs to the application.
+    if (key.startsWith(draftPrefix(group)) && sessionStorage.get(key) === '') sessionStorage.delete(key);
   }
+}
+
+/** Deletes the place `drafts` of `stored-places.ts`. */
+export function deleteDrafts(places: DraftPlaces, group: GroupId, deletion: Deletion): void {
+  const { localStorage } = places;
+  deleteDraftsOfTab(places, group);
+  // Without the mark, such keys belong to the application's own code.
+  if (localStorage.get(markKeyOf(localStorage, group)) === null) return;
+  for (const key of localStorage.keys()) {
+    if (key.startsWith(draftPrefix(group))) localStorage.delete(key);
+    else if (/^(refused cards|waiting changes)/.test(key)) deleteStarterItems(localStorage, key, group);
+  }
+  for (const prefix of [firstMark, movedMark]) localStorage.delete(prefix + group);
+  if (deletion === 'accountChange') localStorage.set(movedMark + group, 'vacant');
 }

@@ -1,11 +1,21 @@
 /** The places of a page outside its database, for `deleteStored`. */
 import type { PagePlaces } from '../host/platform.ts';
-import { eraseKeptText } from './kept-text.ts';
+import { deleteDrafts, type DraftPlaces, memoryErasers, textStorage } from './kept-text.ts';
 import { discardInvitesOf } from './pending-invites.ts';
 import { unloadTimes } from './unload-times.ts';
 
+const draftPlaces: DraftPlaces = {
+  localStorage: textStorage(() => localStorage),
+  sessionStorage: textStorage(() => sessionStorage),
+  memory: {
+    erase(group) {
+      for (const erase of memoryErasers) erase(group);
+    },
+  },
+};
+
 export const pagePlaces: PagePlaces = {
-  drafts: (group) => eraseKeptText(group),
+  drafts: (group, deletion) => deleteDrafts(draftPlaces, group, deletion),
   idleTime: (group) => unloadTimes.delete(group),
   pendingInvite: (group) => discardInvitesOf({ group, serverKey: null }),
 };

@@ -18,6 +18,7 @@ import type { GivenAddress } from './feature-context.ts';
 import type { AnyGroup, AnyMachine } from './feature.ts';
 import type { OpenGroups } from './open-groups.ts';
 import type { OpeningOptions } from './opening-options.ts';
+import { hasOtherUser, otherUserError } from './other-user.ts';
 import { type Platform, randomOf, type StoreLock, unsharedLock } from './platform.ts';
 import type { RelativeOption } from './relative-server.ts';
 import { type FirstIncarnation, newReplicaId, storeEmptyMember } from './stored-member.ts';
@@ -104,6 +105,9 @@ export class GroupOpener {
         if (ours.readOnlyAccess !== theirs.readOnlyAccess)
           throw new RaftError('INVALID_INVITE', 'the invite does not match the stored group: ask for a new link');
       }
+      // A tab of the previous user has stored the group again, after the sign-in had deleted it.
+      if (stored !== null && hasOtherUser(stored, fields)) throw otherUserError();
+      if (stored === null && lock !== null) await this.#deleteCopiesOfOthers(group, fields);
       const { replacesMember, change } = this.#groups.features.applyInvite(invite, stored);
       const address = this.#groups.features.chooseAddress(stored, invite, await givenAddress(request, stored, invite));
       if (stored === null || replacesMember) {
@@ -128,6 +132,15 @@ export class GroupOpener {
         ...change,
       });
     });
+  }
+
+  /** Completes a change of account after the previous user has forgotten the group, which keeps its copies. */
+  async #deleteCopiesOfOthers(group: GroupId, { account }: GroupChange): Promise<void> {
+    if (account === undefined) return;
+    for (const copy of await this.#platform.database.groups()) {
+      const isOfOther = copy.origin?.group === group && (copy.replaced?.account ?? account) !== account;
+      if (isOfOther) await deleteStored(this.#platform, 'accountChange', copy.group);
+    }
   }
 
   /**

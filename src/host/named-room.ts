@@ -1,5 +1,4 @@
 /** What the features share in order to open a room at a server's named address, where the user may have an account. */
-import { RaftError } from '../errors.ts';
 import type { Group } from '../group/group.ts';
 import type { WaitingListener } from '../group/status.ts';
 import type { GroupId } from '../ids.ts';
@@ -24,12 +23,3 @@ export type NamedRoomOpener = <State, Command, Result, Value>(
   options: AccountRoomOptions<State, Command, Result, Value>,
   search: (hooks?: SearchHooks) => Promise<Group<State, Command, Result, Value>>,
 ) => Promise<Group<State, Command, Result, Value>>;
-
-export const otherUserError = (): RaftError =>
-  new RaftError(
-    'NOT_ALLOWED',
-    'another user has signed in on this browser, or nobody is signed in: open the group again with openRoom',
-    {
-      userMessage: 'Someone else has signed in on this device. Reload the page to continue.',
-    },
-  );

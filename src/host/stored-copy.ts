@@ -5,7 +5,7 @@ import { isSignalingAddress } from '../identity/invite.ts';
 import type { SharedDatabase } from '../storage/cross-tab-database.ts';
 import type { Database, GroupRecord } from '../storage/database.ts';
 import type { RecordDatabase } from '../storage/record-storage.ts';
-import { deleteStored } from './delete-stored.ts';
+import { copiesAmong, deleteStored } from './delete-stored.ts';
 import { covers, type Loss, type SignOutTarget } from './signing-out.ts';
 import { storedLoss } from './stored-loss.ts';
 
@@ -42,10 +42,16 @@ export class StoredCopy {
     const listed =
       (await database.listed?.()) ?? (await database.groups()).map((record) => [record.group, record] as const);
     const rooms = new Map<GroupId, GroupId | undefined>();
+    const records: Partial<GroupRecord>[] = [];
     for (const [group, found] of listed) {
       const record = found instanceof RaftError ? await salvage(database, group) : found;
+      records.push(record);
       const mayBeOfServer = target.group === null && record.signaling === undefined;
       if (mayBeOfServer || covers(target, record)) rooms.set(group, record.room);
+    }
+    // A copy of a copy names neither the group nor its server. The loop also visits what it adds.
+    for (const group of rooms.keys()) {
+      for (const copy of copiesAmong(records, { group })) if (!rooms.has(copy)) rooms.set(copy, undefined);
     }
     const found = [...rooms.keys()];
     return found.map((group) => new StoredCopy(database, found, group, rooms.get(group)));

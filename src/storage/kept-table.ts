@@ -4,7 +4,7 @@
  * there, but delete all keys with the group.
  */
 import type { RaftError } from '../errors.ts';
-import type { GroupId } from '../ids.ts';
+import type { GroupId, PersonId } from '../ids.ts';
 
 /** What `trackSync` has decided about a row. A fate that this code does not know counts as `failed`. */
 export interface KeptReview {
@@ -30,6 +30,8 @@ export interface KeptRow {
    * sets it before the row is written, because that tab can end before the review.
    */
   mayAwait?: string | number;
+  /** The account whose tracker has written the row. Absent without one, up to 0.9.0, and before the review. */
+  readonly user?: PersonId;
   /** Absent until the application has been asked. */
   readonly review?: KeptReview;
 }

@@ -2,7 +2,7 @@
 import type { RaftError } from '../errors.ts';
 import type { Group } from '../group/group.ts';
 import type { FailureSource } from '../host/failure-source.ts';
-import type { GroupId } from '../ids.ts';
+import type { GroupId, PersonId } from '../ids.ts';
 import type { KeptTable } from '../storage/kept-table.ts';
 import type { GroupMemory, SyncEnvironment } from './environment.ts';
 import type { SyncQuestion, SyncTexts } from './texts.ts';
@@ -33,6 +33,8 @@ export interface SyncHost {
   /** Undefined with memory or custom storage. Drafts then stay out of Web Storage too. */
   readonly table: KeptTable | undefined;
   readonly memory: GroupMemory;
+  /** The account for which the group is open; undefined without one. */
+  readonly user: PersonId | undefined;
   /** Records that the group is tracked, so that later pages keep failures from their start. Never rejects. */
   markTracked(): Promise<void>;
   /** Whether the group's server or signaling is the page's own. */

@@ -2,7 +2,7 @@
  * Stores a group's drafts for `drafts.ts`, each under its own key in `localStorage`. They stay in the page's memory if
  * that fails, or if the application has chosen memory or its own storage.
  */
-import { draftPrefix, trackedMarkPrefix } from '../browser/kept-text.ts';
+import { deleteDrafts, draftPrefix, markKeyOf } from '../browser/kept-text.ts';
 import type { SyncContext } from './context.ts';
 import type { DraftText } from './types.ts';
 
@@ -11,10 +11,14 @@ export interface StoredDraft extends DraftText {
   readonly index: number;
 }
 
+/** The start of a mark that names an account. Without an account, and up to 0.9.0, the mark is empty. */
+const userMark = 'user ';
+
 export class DraftStore {
   readonly #context: SyncContext;
   readonly #prefix: string;
   readonly #usesDisk: boolean;
+  readonly #ownMark: string;
   /** Stands in for the index that the drafts of the 0.8.0 starter lack. */
   readonly #firstIndex: number;
 
@@ -23,6 +27,11 @@ export class DraftStore {
     this.#prefix = draftPrefix(context.group.id);
     this.#usesDisk = context.host.table !== undefined;
     this.#firstIndex = context.host.appliedIndex();
+    this.#ownMark = context.host.user === undefined ? '' : userMark + context.host.user;
+    // The previous user's group may have gone without her drafts: evicted, or deleted by a tab of an earlier release.
+    if (this.#usesDisk && this.#isRunning && this.#isOfOtherUser(this.#readMark())) {
+      deleteDrafts({ ...context.environment, memory: { erase: () => undefined } }, context.group.id, 'accountChange');
+    }
     this.#mark();
   }
 
@@ -56,7 +65,10 @@ export class DraftStore {
     const { environment, group, host } = this.#context;
     const key = this.keyOf(draft.id);
     // After a rollback, the starter of 0.8.0 needs `board`.
-    if (this.#mark() && environment.localStorage.set(key, JSON.stringify({ ...draft, board: group.id }))) {
+    if (
+      this.#mark() &&
+      environment.localStorage.set(key, JSON.stringify({ ...draft, board: group.id, user: host.user }))
+    ) {
       this.markOwn(draft.id);
       host.memory.drafts.delete(draft.id);
     } else {
@@ -76,20 +88,39 @@ export class DraftStore {
     environment.sessionStorage.delete(this.keyOf(id));
   }
 
-  /** Sets the mark without which `eraseKeptText` would leave the drafts. Returns whether they may be on disk. */
+  get #isRunning(): boolean {
+    return this.#context.group.status().stopped === null;
+  }
+
+  #readMark(): string | null {
+    const { environment, group } = this.#context;
+    return environment.localStorage.get(markKeyOf(environment.localStorage, group.id));
+  }
+
+  #isOfOtherUser(mark: string | null): boolean {
+    return mark !== this.#ownMark && mark?.startsWith(userMark) === true;
+  }
+
+  /** Sets the mark without which `deleteDrafts` would leave the drafts. Returns whether they may be on disk. */
   #mark(): boolean {
     if (!this.#usesDisk) return false;
+    const mark = this.#readMark();
+    if (mark === this.#ownMark) return true;
+    // A stopped group may have been deleted, or have passed to another user.
+    if (!this.#isRunning || this.#isOfOtherUser(mark)) return false;
     const { environment, group } = this.#context;
-    const key = trackedMarkPrefix + group.id;
-    if (environment.localStorage.get(key) !== null) return true;
-    // A stopped group may have been deleted.
-    return group.status().stopped === null && environment.localStorage.set(key, '');
+    return environment.localStorage.set(markKeyOf(environment.localStorage, group.id), this.#ownMark);
   }
 
   #readFromDisk(id: string): StoredDraft | undefined {
     try {
       const json = this.#context.environment.localStorage.get(this.keyOf(id));
-      const { field, text, was, index } = JSON.parse(json ?? '{}') as Record<string, unknown>;
+      const { field, text, was, index, user } = JSON.parse(json ?? '{}') as Record<string, unknown>;
+      if (user !== undefined && user !== this.#context.host.user) {
+        // The previous user's tab has written this before it saw the change of account.
+        if (this.#readMark() === this.#ownMark) this.delete(id);
+        return undefined;
+      }
       if (typeof field !== 'string' || typeof text !== 'string' || typeof was !== 'string') return undefined;
       return { id, field, text, was, index: typeof index === 'number' ? index : this.#firstIndex };
     } catch {

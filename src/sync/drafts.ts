@@ -6,6 +6,7 @@ import { DraftStore, type StoredDraft } from './draft-store.ts';
 import type { PageEvent } from './environment.ts';
 import { blockingError, checksumOf } from './kept-rows.ts';
 import type { Draft, SubmitOptions, Submitted } from './types.ts';
+import { whenUserChanges } from './user-change.ts';
 
 /** How long a page that is closing may need to release its locks. */
 const closingMs = 2000;
@@ -99,6 +100,7 @@ class FieldDrafts implements Drafts {
   #stop(): void {
     this.#phase = 'stopped';
     this.#unlockAll();
+    whenUserChanges(this.#context, () => this.#hideAll());
     if (!this.#isSignedOut) return;
     for (const id of this.#store.ids()) this.#store.delete(id);
     this.#context.environment.memory.erase(this.#context.group.id);

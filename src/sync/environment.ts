@@ -1,17 +1,11 @@
 /** What the sync status needs from a page. `page-environment.ts` implements it, and tests do so in virtual time. */
+import type { TextStorage } from '../browser/kept-text.ts';
 import type { Clock } from '../clock.ts';
-import type { GroupId, HostId } from '../ids.ts';
+import type { GroupId, HostId, PersonId } from '../ids.ts';
 import type { KeptRow } from '../storage/kept-table.ts';
 import type { DraftText } from './types.ts';
 
-/** Web Storage that never throws, and has no fallback. */
-export interface TextStorage {
-  keys(): readonly string[];
-  get(key: string): string | null;
-  /** Returns false if the storage is full, blocked or missing. */
-  set(key: string, value: string): boolean;
-  delete(key: string): void;
-}
+export type { TextStorage };
 
 export type PageEvent =
   /** `suspend` and `resume` are `pagehide` and `pageshow`. `fields` means that `EditedFields.count` has changed. */
@@ -36,12 +30,14 @@ export interface GroupMemory {
   readonly taken: Set<string>;
   /** By id. `index` is the applied index at the last keystroke. */
   readonly drafts: Map<string, DraftText & { readonly index: number }>;
+  /** Called once after `erase` has emptied this memory. */
+  readonly onErased: Set<() => void>;
 }
 
 /** What all trackers and failure views of one page share. */
 export interface PageMemory {
-  /** Returns the same object for the same arguments. */
-  of(host: HostId, group: GroupId): GroupMemory;
+  /** Returns the same object for the same arguments. A stopped tracker can still write, so no two users share one. */
+  of(host: HostId, group: GroupId, user?: PersonId): GroupMemory;
   all(): readonly GroupMemory[];
   erase(group: GroupId): void;
   /** Each returns true while a reload would lose something. */

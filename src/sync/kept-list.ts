@@ -5,6 +5,7 @@
  */
 import type { KeptRow } from '../storage/kept-table.ts';
 import type { SyncContext } from './context.ts';
+import { whenUserChanges } from './user-change.ts';
 
 /** How long a frozen tab can hold up the others. The lock only avoids repeated work: tombstones give the safety. */
 const lockWaitMs = 5000;
@@ -39,6 +40,12 @@ export class KeptList {
     this.#context = context;
     this.#idPrefix = context.environment.randomId();
     this.isLoaded = context.host.table === undefined;
+    context.signal.addEventListener('abort', () =>
+      whenUserChanges(context, () => {
+        this.#stored.clear();
+        this.changed();
+      }),
+    );
   }
 
   /** Returns an id that sorts after this list's earlier ones. */
@@ -80,7 +87,11 @@ export class KeptList {
     if (host.table === undefined) return;
     const { rows, taken } = await host.table.read(group.id);
     for (const id of taken) this.#forget(id);
-    const listed = rows.filter((row) => isRow(row) && !this.isTaken(row.id));
+    const valid = rows.filter((row) => isRow(row) && !this.isTaken(row.id));
+    const listed = valid.filter(({ user = host.user }) => user === host.user);
+    // A stopped tab of the previous user can write after her group has been deleted (P25).
+    const late = valid.filter((row) => !listed.includes(row)).map(({ id }) => ({ group: group.id, take: id }));
+    if (late.length > 0 && group.status().stopped === null) host.table.write(late).catch(() => undefined);
     this.#stored = new Map(listed.map((row) => [row.id, row]));
     this.isLoaded = true;
     this.changed();
@@ -126,7 +137,9 @@ export class KeptList {
     if (stopped !== null && ['STORAGE_LOST', 'REMOVED', 'BANNED'].includes(stopped.code)) return false;
 
     for (const row of rows) this.#writing.add(row);
-    const isWritten = await host.table.write(rows.map((put) => ({ group: group.id, put }))).catch(() => false);
+    const { user } = host;
+    const writes = rows.map((row) => ({ group: group.id, put: { ...row, ...(user !== undefined && { user }) } }));
+    const isWritten = await host.table.write(writes).catch(() => false);
     for (const row of rows) {
       this.#writing.delete(row);
       if (!isWritten || host.memory.rows.get(row.id) !== row) continue;

@@ -1,7 +1,7 @@
 /**
  * Implements `SyncEnvironment` with the globals of a page or a worker. Elsewhere it has no storage, events or reloads.
  */
-import { memoryErasers, trackedMarkPrefix } from '../browser/kept-text.ts';
+import { deleteDraftsOfTab, groupOfMark, memoryErasers, textStorage } from '../browser/kept-text.ts';
 import type { Clock } from '../clock.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
 import { callListener } from '../observable.ts';
@@ -13,27 +13,6 @@ import { createPageMemory } from './page-memory.ts';
 import { pageReloads } from './page-reloads.ts';
 
 const channelName = 'flotilla.sync';
-
-/** @param open returns the storage. Even that throws if the user has blocked it. */
-function textStorage(open: () => Storage): TextStorage {
-  function attempt<Value>(use: (storage: Storage) => Value, otherwise: Value): Value {
-    try {
-      return use(open());
-    } catch {
-      return otherwise;
-    }
-  }
-  return {
-    keys: () => attempt((storage) => Object.keys(storage), []),
-    get: (key) => attempt((storage) => storage.getItem(key), null),
-    set: (key, value) =>
-      attempt((storage) => {
-        storage.setItem(key, value);
-        return true;
-      }, false),
-    delete: (key) => attempt((storage) => storage.removeItem(key), undefined),
-  };
-}
 
 /** Passes events to the listeners. Its channel is closed while it has none, and in the back-forward cache. */
 class PageEvents {
@@ -141,8 +120,8 @@ function windowEnvironment(events: PageEvents): SyncEnvironment {
     if (key === null) return;
     const isDeleted = newValue === null;
     // Another tab has deleted a group, which this page may have closed earlier.
-    const group = key.slice(trackedMarkPrefix.length);
-    if (isDeleted && key.startsWith(trackedMarkPrefix) && isGroupId(group)) shared.memory.erase(group);
+    const group = groupOfMark(key);
+    if (isDeleted && group !== undefined) deleteDraftsOfTab({ ...shared, sessionStorage: session }, group);
     events.emit({ kind: 'storage', key, isDeleted });
   });
   return {

@@ -34,7 +34,8 @@ export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHo
   return {
     failures: failureSourceOf(local),
     table: keptTableOf(database),
-    memory: environment.memory.of(database.host, group.id),
+    memory: environment.memory.of(database.host, group.id, local.record.account),
+    user: local.record.account,
     // After a failed write, the next page's tracker gets the early failures from memory, and writes again.
     markTracked: () => markTracked(local).catch(() => undefined),
     isOwnSite: () => isOwnSite(local, environment.siteHost),

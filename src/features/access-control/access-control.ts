@@ -5,7 +5,7 @@
 import { pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { removalMessage } from '../../host/link-guard.ts';
-import { otherUserError } from '../../host/named-room.ts';
+import { otherUserError } from '../../host/other-user.ts';
 import { type Platform, randomOf } from '../../host/platform.ts';
 import type { KeyPair } from '../../identity/crypto.ts';
 import type { AccessKind, Credentials } from '../../identity/derived-keys.ts';

@@ -2,7 +2,7 @@
 import type { OwnerStatus } from '../../group/group-init.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
-import { otherUserError } from '../../host/named-room.ts';
+import { otherUserError } from '../../host/other-user.ts';
 import type { RefusalNotice } from '../../transport/transport.ts';
 
 /** How long a stored group waits for the server before it opens as it would offline. */

@@ -11,7 +11,8 @@ import type { Group } from '../../group/group.ts';
 import type { AnyGroup } from '../../host/feature.ts';
 import type { OpenRequest } from '../../host/group-opener.ts';
 import { type Host, openRequest, typed } from '../../host/host.ts';
-import { type AccountRoomOptions, otherUserError, type SearchHooks } from '../../host/named-room.ts';
+import type { AccountRoomOptions, SearchHooks } from '../../host/named-room.ts';
+import { otherUserError } from '../../host/other-user.ts';
 import { waitForState } from '../../host/public-api.ts';
 import { derive } from '../../identity/crypto.ts';
 import { hostSigner } from '../../identity/host-keys.ts';
@@ -253,6 +254,10 @@ class AccountRoom {
       throw new RaftError('NO_SUCH_GROUP', `the group of the namespace "${target.name}" has another id than \`id\``);
     }
     this.#wasAdmitted = true;
+    // The namespace may have had another group when the previous user was here.
+    for (const { group, room: ofRecord, account = user } of await host.groups()) {
+      if (ofRecord === room && account !== user && group !== grant.group) await this.#tryToDelete(group);
+    }
     const stored = await this.#storedFor(grant.group, user);
     // Replace a removed member like a stale store, which retains the user's outbox.
     const isStale =
@@ -270,8 +275,8 @@ class AccountRoom {
   }
 
   /**
-   * Returns the stored group if it belongs to `user`. Otherwise deletes it with its outboxes (P25), once the other tabs
-   * have noticed the new user and stopped.
+   * Returns the stored group if it belongs to `user`. Otherwise deletes all that the browser has of it (P25), once
+   * the other tabs have noticed the new user and stopped.
    */
   async #storedFor(group: GroupId, user: PersonId): Promise<GroupRecord | null> {
     const { host, target, call, signal } = this.#init;
@@ -279,15 +284,25 @@ class AccountRoom {
     for (;;) {
       const stored = await groups.platform.database.group(group);
       if (stored === null || stored.account === user) return stored;
-      groups.get(group)?.replicas.networked.stop(otherUserError());
-      try {
-        await host.internals().opener.forget(group, 'accountChange');
-      } catch (error) {
-        if (!(error instanceof RaftError) || !['INVALID_ARGUMENT', 'NO_SUCH_GROUP'].includes(error.code)) throw error;
-        const reason = 'Another tab still has this open for the previous user. Close that tab to continue.';
-        call.waiting?.({ present: 1, signaling: 'connected', reason }, { kind: 'stale-data' });
-        await unlessAborted(signal, pause(target.clock, lockRetryMs));
-      }
+      if (await this.#tryToDelete(group)) continue;
+      const reason = 'Another tab still has this open for the previous user. Close that tab to continue.';
+      call.waiting?.({ present: 1, signaling: 'connected', reason }, { kind: 'stale-data' });
+      await unlessAborted(signal, pause(target.clock, lockRetryMs));
+    }
+  }
+
+  /** Stops and deletes a group of the previous user. Returns false if another tab has it open, or has deleted it. */
+  async #tryToDelete(group: GroupId): Promise<boolean> {
+    const { groups, opener } = this.#init.host.internals();
+    for (const { record, replicas } of [...groups.byId.values()]) {
+      if (record.group === group || record.origin?.group === group) replicas.networked.stop(otherUserError());
+    }
+    try {
+      await opener.forget(group, 'accountChange');
+      return true;
+    } catch (error) {
+      if (error instanceof RaftError && ['INVALID_ARGUMENT', 'NO_SUCH_GROUP'].includes(error.code)) return false;
+      throw error;
     }
   }
 

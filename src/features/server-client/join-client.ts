@@ -2,7 +2,7 @@
 import type { Clock } from '../../clock.ts';
 import { RaftError, type RaftErrorCode } from '../../errors.ts';
 import { unlessAborted } from '../../group/calls.ts';
-import { otherUserError } from '../../host/named-room.ts';
+import { otherUserError } from '../../host/other-user.ts';
 import type { HostSigner } from '../../identity/host-keys.ts';
 import { TokenFailure } from '../../transport/signaling/access-token.ts';
 import type { TokenOptions } from '../../transport/transport.ts';
