@@ -33,7 +33,7 @@ import { watchNetwork } from './page-network.ts';
 import { probeWebRtc } from './probe-webrtc.ts';
 import { findMissingFeature, usableLocks } from './required-features.ts';
 import { pagePlaces } from './page-places.ts';
-import { SignOutListener } from './sign-out-listener.ts';
+import { isOnlyHost, SignOutListener } from './sign-out-listener.ts';
 import { superviseCrypto } from './supervise-crypto.ts';
 import { superviseDatabase } from './supervise-database.ts';
 import { testingHook } from './testing-hook.ts';
@@ -184,6 +184,7 @@ export async function openBrowserHost(options: HostOptions, listener: SharedHost
     page: pageFacts,
     hasSignOut: true,
     pagePlaces,
+    isOnlyHost: () => isOnlyHost(locks),
     ...(options.storage !== 'memory' && { unloadTimes }),
     ...(options.storage === 'indexeddb' && options.requestPersistence && { proposed: requestPersistenceOnce }),
     fillRandom: (bytes) => crypto.getRandomValues(bytes as Uint8Array<ArrayBuffer>),

@@ -49,6 +49,13 @@ export function recentSignOuts(): readonly SignOutRequest[] {
   }
 }
 
+/** Returns whether the locks show one host in this origin. A tab without a listener still locks its open groups. */
+export async function isOnlyHost(locks: LockManager | null): Promise<boolean> {
+  const held = (await locks?.query())?.held?.filter(({ name }) => name?.startsWith('flotilla')) ?? [];
+  const listeners = held.filter(({ name }) => name?.startsWith(signOutName));
+  return listeners.length === 1 && held.every(({ clientId }) => clientId === listeners[0]?.clientId);
+}
+
 export class SignOutListener {
   readonly #host: Host;
   readonly #locks: LockManager | null;

@@ -87,6 +87,11 @@ export interface Platform {
   readonly unloadTimes?: UnloadTimes;
   /** Omitted in a process. @internal */
   readonly pagePlaces?: PagePlaces;
+  /**
+   * Returns whether no other host has the database open. If omitted, stores without a record are never deleted.
+   * @internal
+   */
+  readonly isOnlyHost?: (() => Promise<boolean>) | undefined;
   /** Whether `signOut` judges this host's stores, which only a browser offers. */
   readonly hasSignOut?: boolean;
   /** Called for each command proposed on this host, so that a page can request persistent storage once it has data. */

@@ -37,6 +37,8 @@ export interface HostLinks extends Pick<MeshDeps, 'connect' | 'openWebSocket' | 
   readonly identified?: (self: HostRun) => void;
   /** See `Platform.isOwner`. */
   readonly isOwner?: () => boolean;
+  /** See `Platform.isOnlyHost`. A server looks for orphaned stores itself. @internal */
+  readonly isOnlyHost?: () => Promise<boolean>;
   readonly transport?: CustomTransport | undefined;
   /** The error with which the host refuses groups that need WebRTC. If omitted, it opens them. */
   readonly missingWebRtc?: RaftError;
@@ -84,6 +86,7 @@ function hostOf(
     database: database instanceof RecordDatabase ? database : borrowDatabase(database),
     clock,
     isOwner: deps.isOwner,
+    isOnlyHost: deps.isOnlyHost,
     features: deps.missingWebRtc === undefined ? all : serverGroupsOnly(all, deps.missingWebRtc),
     connector: (received) => {
       const createMesh = (given: MeshDeps): Mesh => new Mesh(received, given);

@@ -123,7 +123,9 @@ export async function openNodeHost(
       ownListener.closed?.();
     };
     const deps = { ...links, openWebSocket: open, transport, configuration, health, logger: read.logger };
-    const host = await openHostWith(database, deps, { idle: () => ownListener.idle(), closed: unlist });
+    // `openHostWith` refuses a second host of a database.
+    const asOnlyHost = { ...deps, isOnlyHost: () => Promise.resolve(true) };
+    const host = await openHostWith(database, asOnlyHost, { idle: () => ownListener.idle(), closed: unlist });
     openHosts.add(host);
     return host;
   };

@@ -229,6 +229,10 @@ export interface Database extends HostIdentity {
    * @internal
    */
   removeStore?(store: GroupId): Promise<void>;
+  /** Returns the names of the stores that may have a log or a snapshot. @internal */
+  storeIds?(): Promise<readonly GroupId[]>;
+  /** Set if other tabs may be reading a store of this database. @internal */
+  readonly isCrossTab?: true;
   /**
    * Counts the commands in a group's outboxes.
    * @param store the store's name: `GroupRecord.store`, or else the group id

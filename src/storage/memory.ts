@@ -67,6 +67,11 @@ export class MemoryDatabase extends RecordDatabase implements SharedDatabase {
     return Promise.resolve();
   }
 
+  /** @internal */
+  storeIds(): Promise<readonly GroupId[]> {
+    return Promise.resolve([...this.#stores.disks].flatMap(([store, { records }]) => (records.size > 0 ? store : [])));
+  }
+
   override records(store: GroupId): RecordTables {
     const { disks } = this.#stores;
     const disk = disks.get(store) ?? new MemoryTables();

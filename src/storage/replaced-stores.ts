@@ -2,8 +2,10 @@
  * Deletes the stores that a member no longer uses. A member's first store is named after its group, and each recovery
  * writes another one under a random name. No release reads a store that the group's record does not name.
  */
-import type { GroupId } from '../ids.ts';
+import { RaftError } from '../errors.ts';
+import { type GroupId, isGroupId } from '../ids.ts';
 import { type Database, type GroupRecord, storeOf } from './database.ts';
+import type { RecordDatabase } from './record-storage.ts';
 import { loadFrom, resultOf } from './storage.ts';
 
 type StoreFields = Pick<GroupRecord, 'group' | 'store' | 'spareStores'>;
@@ -23,6 +25,24 @@ export async function deleteReplacedStores(database: Database, record: StoreFiel
   for (const store of spareStoresOf(record)) await database.removeGroup(store);
   if (spareStores.length > 0) await database.updateGroup(group, { spareStores: undefined });
   if (storeOf(record) !== group) await (database.removeStore?.(group) ?? overwriteStore(database, group));
+}
+
+/**
+ * Returns the stores that belong to no record. They include those that are just being written. While a record is
+ * corrupt, it returns none, because that record may name any store.
+ */
+export async function orphanedStores(database: Database & Partial<Pick<RecordDatabase, 'listed'>>): Promise<GroupId[]> {
+  // The stores come first: one that gets its record in between is then no orphan.
+  const stores = (await database.storeIds?.()) ?? [];
+  const listed = await database.listed?.();
+  if (listed === undefined) return [];
+  const named = new Set<GroupId>();
+  for (const record of listed.values()) {
+    if (record instanceof RaftError) return [];
+    for (const store of [record.group, storeOf(record), ...spareStoresOf(record)]) named.add(store);
+  }
+  // The outbox of a tab has no such name, and is sent if its group is joined again.
+  return stores.filter((store) => isGroupId(store) && !named.has(store));
 }
 
 /** Empties a store of a custom database, whose `removeGroup` would also delete the group's record. */

@@ -8,6 +8,7 @@ import { bootstrapConfiguration, configurationIn } from '../../core/configuratio
 import { emptyState } from '../../core/initial-state.ts';
 import type { Entry, Index, PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
+import { deleteStored } from '../../host/delete-stored.ts';
 import { generationOfLog, yieldedGeneration } from '../../host/log-generation.ts';
 import { newAccess } from '../../identity/derived-keys.ts';
 import { copiedFrom, type Generation, type Recovery, sharedLength } from '../../identity/group-generation.ts';
@@ -211,13 +212,24 @@ async function replace(
       });
     await preserve?.(state, read, before.digestSlot?.digest ?? null);
     const { state: next, generation, read: readNext = read } = await renew(state, member);
+    const { spareStores = [] } = (await database.group(record.group)) ?? {};
+    await database.updateGroup(record.group, { spareStores: [...new Set([...spareStores, storeOf(record), store])] });
     await writeMember(database, store, next, readNext, before.outbox);
+    // This fails if another tab has taken over meanwhile, which may have deleted the new store as a leftover.
+    await resultOf<null>((done) => before.write({ hardState: null, truncateFrom: null, entries: [] }, done)).catch(
+      async (error: unknown) => {
+        await database.removeGroup(store);
+        throw error;
+      },
+    );
     await database.updateGroup(record.group, { member, store, generation, openings: [], isCopy: false });
   } finally {
     before.close();
   }
-  // The original store is named after the group id, and is deleted only together with the group's record.
-  if (record.store !== undefined) await database.removeGroup(record.store);
+  // `StoreCleanup` gives other tabs time to finish reading, and also repeats a deletion that fails here.
+  if (database.isCrossTab !== true) {
+    await deleteStored({ database }, 'storeReplacement', record.group).catch(() => undefined);
+  }
 }
 
 interface Replacement {

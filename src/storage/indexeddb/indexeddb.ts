@@ -62,6 +62,8 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
   readonly kept: IndexedDbConnection;
   /** @internal */
   readonly history: IndexedDbConnection;
+  /** @internal */
+  readonly isCrossTab = true;
   readonly #name: string;
   readonly #connection: IndexedDbConnection;
   readonly #requestedDurability: 'strict' | 'relaxed';
@@ -216,6 +218,21 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
       const starts = await readAtOnce(database, 'starts', (table) => table.count(store));
       const chunks = await readAtOnce(database, 'chunks', (table) => table.count(recordsOf(store)));
       if (starts + chunks > 0) while (!(await removeAll(database, store, 'store')));
+    });
+  }
+
+  /** @internal */
+  storeIds(): Promise<readonly GroupId[]> {
+    return this.#connection.use('listing the stores', async (database) => {
+      const stores = new Set(await readAtOnce(database, 'starts', (table) => table.getAllKeys()));
+      // A new store gets its snapshot before its start. Read one key for each name.
+      for (let after: IDBKeyRange | null = null; ;) {
+        const range: IDBKeyRange | null = after;
+        const [key] = await readAtOnce(database, 'chunks', (table) => table.getAllKeys(range, 1));
+        if (key === undefined) return [...stores];
+        if (typeof key[1] === 'number') stores.add(key[0]);
+        after = IDBKeyRange.lowerBound([key[0], []]);
+      }
     });
   }
 
