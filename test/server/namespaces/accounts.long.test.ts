@@ -2,8 +2,10 @@ import { expect, test } from 'vitest';
 import { sealForServer } from '../../../src/features/server-client/server-public-key.ts';
 import { sealJoinRequest } from '../../../src/features/server-client/join-messages.ts';
 import { hostSigner } from '../../../src/identity/host-keys.ts';
+import type { PersonId } from '../../../src/ids.ts';
 import { openRoom } from '../../../src/node/index.ts';
 import { list } from '../../host/tabs.ts';
+import { otherGroup, record } from '../../storage/fixtures.ts';
 import { board, hasRole, newBrowser, type notes, signIn, stopsWith, withAccounts } from './account-fixture.ts';
 import { mount } from '../mounted.ts';
 
@@ -66,6 +68,34 @@ test('P25 another user of the browser stops the open group, and writes as themse
   await stopsWith(ann, 'NOT_ALLOWED');
   await ben.propose('b');
   expect([ben.state.map(({ by }) => by), ben.me?.role]).toEqual([['ann', 'ben'], 'editor']);
+});
+
+test.each([
+  ['stored', 'ben', []],
+  ['forgotten', 'ben', []],
+  ['stored', 'ann', [otherGroup]],
+  ['forgotten', 'ann', [otherGroup]],
+])("P25 when Ann's group is %s, the sign-in of %s leaves these copies: %j", async (state, user, copies) => {
+  const server = await mount(withAccounts);
+  const { id } = await server.flotilla.open(board);
+  const database = await newBrowser();
+  (await signIn(server, 'owner:ann', { database })).close();
+  const replaced = { account: 'ann' as PersonId };
+  await database.addGroup({ ...record(otherGroup), origin: { group: id, serverKey: null }, replaced });
+  if (state === 'forgotten') await database.removeGroup(id);
+  await signIn(server, `owner:${user}`, { database });
+  expect((await database.groups()).map(({ group }) => group).filter((group) => group !== id)).toEqual(copies);
+});
+
+test("P25 another user's sign-in deletes the group that the namespace had for the previous user", async () => {
+  const server = await mount(withAccounts);
+  const { id } = await server.flotilla.open(board);
+  const database = await newBrowser();
+  (await signIn(server, 'owner:ann', { database })).close();
+  const { room = id } = (await database.group(id)) ?? {};
+  await database.addGroup({ ...record(otherGroup), room, account: 'ann' as PersonId });
+  await signIn(server, 'owner:ben', { database });
+  expect(await database.groups()).toMatchObject([{ group: id, account: 'ben' }]);
 });
 
 test('without `may`, a reader gets read-only access', async () => {
