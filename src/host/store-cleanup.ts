@@ -1,6 +1,6 @@
 /**
- * Deletes the stores that no member uses, in the tab that runs a group's member: those that a recovery of any release
- * has replaced, and those that a crash has left without a record. A failure is ignored: the next opening tries again.
+ * Deletes the stores that no member uses, while a group is open: those that a recovery of any release has
+ * replaced, and those that a crash has left without a record. A failure is ignored: the next opening tries again.
  */
 import type { GroupId } from '../ids.ts';
 import type { Database } from '../storage/database.ts';

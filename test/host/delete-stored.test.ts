@@ -1,10 +1,12 @@
 /** What each deletion leaves in a browser, found by searching all of IndexedDB and Web Storage for unique texts. */
 import 'fake-indexeddb/auto';
+import { readFileSync } from 'node:fs';
 import { openDB } from 'idb';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { pagePlaces } from '../../src/browser/page-places.ts';
 import { unloadTimes } from '../../src/browser/unload-times.ts';
 import { deleteStored } from '../../src/host/delete-stored.ts';
+import { deletions, places } from '../../src/host/stored-places.ts';
 import { encodeInvite } from '../../src/identity/invite.ts';
 import type { GroupId } from '../../src/ids.ts';
 import { forgetGroup, forgetUnusedGroups, signOut } from '../../src/index.ts';
@@ -167,4 +169,10 @@ test.each([1, 2, 3, 4, 5])('a change of account that fails at deletion %i can be
   expect(await database.group(group)).not.toBeNull();
   await deleteStored({ database, pagePlaces }, 'accountChange', group);
   expect(await remaining()).toEqual(new Set([invite, ...ofOthers]));
+});
+
+test('the internals have the table that the deletions follow', () => {
+  const lines = readFileSync('docs/internals/mechanisms.md', 'utf8').replaceAll(/[ `]/g, '').split('\n');
+  const rows = places.map((place) => [place, ...Object.values(deletions).map((deletion) => deletion[place])]);
+  for (const row of [['Place', ...Object.keys(deletions)], ...rows]) expect(lines).toContain(`|${row.join('|')}|`);
 });

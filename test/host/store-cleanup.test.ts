@@ -43,7 +43,7 @@ test.each([
   ['deletes a store that a crash has left without a record', 'nothing', false],
   ['keeps a store without a record while another tab may be writing it', 'tab', true],
   ['keeps a store that gets its record after it was found', 'record', true],
-] as const)('%s', async (_, change, stays) => {
+] as const)('D20 %s', async (_, change, stays) => {
   const { tabs, database, others } = await start();
   await writeText(database, otherGroup, 'text');
   const storeIds = database.storeIds.bind(database);

@@ -80,7 +80,7 @@ async function start(open: () => Promise<Subject>) {
 }
 
 describe.each(Object.entries({ ...builtIn, 'a custom database': inCustomDatabase }))('in %s', (name, open) => {
-  test('a recovery deletes the store that it replaces, unless other tabs may still be reading it', async () => {
+  test('D20 a recovery deletes the store that it replaces, unless other tabs may still be reading it', async () => {
     const { replace, cleanUp, found, load } = await start(open);
     for (const [before, text] of [texts.slice(0, 2), texts.slice(1)] as [string, string][]) {
       await replace(text);
@@ -94,7 +94,7 @@ describe.each(Object.entries({ ...builtIn, 'a custom database': inCustomDatabase
     [1, '<second>'],
     [2, '<second>'],
     [3, '<third>'],
-  ])('a recovery that ends at its update %i of the record leaves one whole store', async (failing, current) => {
+  ])('D20 a recovery that ends at its update %i of the record leaves one whole store', async (failing, current) => {
     const { database, replace, cleanUp, found, load } = await start(open);
     await replace('<second>');
     await cleanUp();
