@@ -32,11 +32,13 @@ export type CallerSteps<Kind extends Deletion> = Readonly<Record<PlacesOf<Kind, 
 type KnownRecord = Partial<GroupRecord> & Pick<GroupRecord, 'group'>;
 
 /** Returns as much of a record as can be read, so that a damaged group can be deleted. */
-async function knownRecord({ database }: PlaceOwner, group: GroupId): Promise<KnownRecord> {
+async function knownRecord({ database }: PlaceOwner, kind: Deletion, group: GroupId): Promise<KnownRecord> {
   try {
     return (await database.group(group)) ?? { group };
   } catch (error) {
-    if (!(error instanceof RaftError) || error.code !== 'STORAGE_CORRUPT') throw error;
+    const isCorrupt = error instanceof RaftError && error.code === 'STORAGE_CORRUPT';
+    // `forgetGroup` is the remedy for any damage, which a custom database may report with any error.
+    if (!isCorrupt && kind !== 'forget') throw error;
     const { store } = (await database.uncheckedRecord?.(group)) ?? {};
     return { group, ...(isGroupId(store) && { store }) };
   }
@@ -99,7 +101,7 @@ async function deleteWithCopies(
   skipped: Set<GroupId>,
 ): Promise<void> {
   const { database } = owner;
-  const record = await knownRecord(owner, group);
+  const record = await knownRecord(owner, kind, group);
   const goesWithMember = (): void => undefined;
   skipped.add(group);
   const own: Record<Exclude<Place, ServerPlace>, Step> = {

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { openDB } from 'idb';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { pagePlaces } from '../../src/browser/page-places.ts';
+import { isOnlyHost } from '../../src/browser/sign-out-listener.ts';
 import { unloadTimes } from '../../src/browser/unload-times.ts';
 import { deleteStored } from '../../src/host/delete-stored.ts';
 import { deletions, places } from '../../src/host/stored-places.ts';
@@ -158,6 +159,22 @@ test('a corrupt record does not hide its store from a deletion', async () => {
   await database.removeGroup(idOf('T'));
   await forgetGroup(group);
   expect(await remaining()).toEqual(new Set([...copies, ...ofOthers]));
+});
+
+test('only `forget` continues if the record cannot be read for another reason', async () => {
+  database.group = () => Promise.reject(new Error('unreadable'));
+  await expect(deleteStored({ database }, 'signOut', copy)).rejects.toThrow('unreadable');
+  await deleteStored({ database }, 'forget', copy);
+  expect(await remaining()).not.toContain('<copy>');
+});
+
+test.each([
+  [true, ['sign-out.1', 'a'], ['store.G', 'a']],
+  [false, ['sign-out.1', 'a'], ['sign-out.2', 'a']],
+  [false, ['sign-out.1', 'a'], ['store.G', 'b']],
+])('`isOnlyHost` is %s with the locks %j and %j', async (expected, ...locks) => {
+  const held = locks.map(([name, clientId]) => ({ name: `flotilla.${name}`, clientId }));
+  expect(await isOnlyHost({ query: () => Promise.resolve({ held }) } as LockManager)).toBe(expected);
 });
 
 test.each([1, 2, 3, 4, 5])('a change of account that fails at deletion %i can be repeated', async (failing) => {
