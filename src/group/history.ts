@@ -19,7 +19,7 @@ export interface HistoryEntry {
  * the `stopped` event.
  */
 export interface GroupHistory<State> {
-  /** Lists the kept states, newest first. The primary tab keeps the current state before it lists them. */
+  /** Lists the kept states, newest first. It keeps the current state before it lists them. */
   list(): Promise<readonly HistoryEntry[]>;
   /**
    * Reads a state, migrated to this code's version.
