@@ -185,8 +185,29 @@ test('K21 an erasure keeps only its own states, and a write after the deletion o
   expect(await erasures()).toEqual([]);
 });
 
-test('memory storage keeps no history', async () => {
+test('K22 of two writes that are derived from one head, only the first has an effect', async () => {
+  const group = await openWithHistory();
+  group.close();
+  const store = new IndexedDbHistory((await IndexedDbDatabase.open(name)).history, group.id);
+  const { revision, epoch } = (await store.head()) ?? expect.fail();
+  const head = { revision: revision + 1 };
+  const records = await store.list();
+  const writes = records.map((record) => store.write({ head, remove: [record], put: [] }, () => true));
+  expect(await Promise.all(writes)).toEqual([true, false]);
+  expect(await store.list()).toEqual(records.slice(1));
+  await store.clear(1);
+  expect(epoch).toBeDefined();
+  expect(await store.head()).toEqual({ ...head, epoch });
+
+  await forgetGroup(group.id);
+  await store.write({ head, newEpoch: 'late', remove: [], put: [] }, () => true);
+  expect(await store.head()).toBeNull();
+});
+
+test('memory storage keeps no history, and says so', async () => {
+  const warn = vi.spyOn(console, 'warn').mockReturnValue();
   const group = await createGroup({ machine, history: true, storage: 'memory' });
   onTestFinished(() => group.close());
   await expect(group.history.list()).rejects.toMatchObject({ code: 'NOT_SUPPORTED' });
+  expect(warn).toHaveBeenCalledWith(expect.stringMatching(/keeps no history.*IndexedDB/));
 });

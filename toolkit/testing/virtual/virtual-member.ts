@@ -10,7 +10,7 @@ import type { GroupStatus } from '../../../src/group/status.ts';
 import { Host } from '../../../src/host/host.ts';
 import type { HostId } from '../../../src/ids.ts';
 import { type MachineDefinition, validateMachine } from '../../../src/machine/machine.ts';
-import { featuresWith } from '../../../src/features/feature-set.ts';
+import { featuresWith, type OptionalCode } from '../../../src/features/feature-set.ts';
 import { createHistory } from '../../../src/features/history/history-feature.ts';
 import { optionalCode } from '../../../src/features/index.ts';
 import type { Connector, ConnectorFactory } from '../../../src/transport/transport.ts';
@@ -28,7 +28,12 @@ import type { SeededIdentity } from './seeded-identities.ts';
 import type { ServerAccess } from './server/virtual-server.ts';
 import { supportedOptions } from './unsupported-options.ts';
 
-const features = featuresWith({ ...optionalCode, history: () => Promise.resolve({ createHistory }) });
+/** The optional code of a member's page. @internal */
+export const memberCode: Required<OptionalCode> = {
+  ...optionalCode,
+  history: () => Promise.resolve({ createHistory }),
+};
+const features = featuresWith(memberCode);
 
 /** The minimum timer delay in a hidden tab, in milliseconds. It models the worker timers that Flotilla uses. */
 const hiddenPauseMs = 50;
