@@ -314,8 +314,8 @@ function addRecord(transaction: IDBTransaction, record: GroupRecord): void {
 const recordsOf = (store: GroupId): IDBKeyRange => IDBKeyRange.bound([store], [store, Infinity]);
 
 /**
- * Deletes a store, or all that a group has under its id. Leaves fencing records in the journal, so that the next write of any previous
- * owner fails. Returns false and changes nothing if an owner wrote concurrently; the caller then retries.
+ * Deletes a store, or all that a group has under its id. Leaves fencing records in the journal, so that the next write
+ * of any previous owner fails. Returns false and changes nothing if an owner wrote concurrently, for a retry.
  */
 async function removeAll(database: IdbDatabase, group: GroupId, scope: 'group' | 'store'): Promise<boolean> {
   const all = scope === 'group' ? IDBKeyRange.bound([group], [group, []]) : recordsOf(group);
