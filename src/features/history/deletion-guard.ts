@@ -46,7 +46,7 @@ export class DeletionGuard {
     return erasedAt === this.#erasedAt;
   }
 
-  /** Returns whether the group has been deleted since this tab first read a head. Any history is then somebody else's. */
+  /** Returns whether the group has been deleted since this tab first read a head. A later history is not its own. */
   isGone(head: HistoryHead | null): boolean {
     this.#epoch ??= head?.epoch;
     return head?.epoch !== this.#epoch;

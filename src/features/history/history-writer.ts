@@ -3,8 +3,8 @@
  *
  * Every tab with the option has a writer, and none of them is in charge (K22). A writer reads the history, and derives
  * its change from what it has read. The write fails if another tab has written meanwhile, and is then derived again.
- * So that one tab encodes a state and not all, a writer first stores a claim, for which the others wait one pause. A claim
- * only saves work: it excludes nobody, so its tab may crash or freeze.
+ * So that one tab encodes a state and not all, a writer first stores a claim, for which the others wait one pause.
+ * A claim only saves work: it excludes nobody, so its tab may crash or freeze.
  */
 import { warnOnce } from '../../group/ignored-options.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
