@@ -1,4 +1,4 @@
-/** A Worker with accounts, whose token is the user. It runs `/ACTION/ARGUMENT`, and returns its storage at `/stored`. */
+/** A Worker whose token is the user. It runs `/ACTION/ARGUMENT`, and returns its storage at `/stored`. */
 import { edgeServer } from '../../../src/server/edge/index.ts';
 import type { ObjectNamespace } from '../../../src/server/edge/workers-runtime.ts';
 import { wall } from '../wall.ts';

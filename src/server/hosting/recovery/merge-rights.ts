@@ -102,7 +102,7 @@ function repeatRestrictions(rights: CarriedRights, { table, machine, checkpoint 
     const id = rights.backend ?? rights.users.find(({ role }) => role === 'owner')?.id;
     if (id !== undefined) attempt(rights, operation, { id, role: 'owner' }, at);
   };
-  // P40: the table has an erased user's removal under a hash, which would leave the account and its devices in `rights`.
+  // P40: an erased user is removed under a hash. Repeating only that would leave the account and its devices.
   if (table.erasedAt !== null && table.erasedAt > fork) {
     const removed = new Set(table.accountsRemovedBy((index) => index > fork));
     repeat({ kind: 'erasures' });
