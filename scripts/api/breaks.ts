@@ -18,10 +18,22 @@ const isWritable = ({ declarations = [] }: ts.Symbol): boolean =>
         (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Readonly) === 0),
   );
 
+/** Types that may gain members although users receive them. The guide says to show unknown kinds of notices. */
+const noticeTypes: ReadonlySet<string> = new Set(['SyncNotice', 'NoticeAction', 'NoticeChoice']);
+
+/** Types that users write, implement or store, and only get back. They may gain optional keys. */
+const inputTypes = /Options$|^(SyncTexts|Database|GroupRecord|KeyValueStore|RecordTables|Storage)$/;
+
+/** Returns the name of the interface or type alias whose declaration contains a property. */
+function declaringTypeOf({ declarations }: ts.Symbol): string {
+  const isNamedType = (node: ts.Node) => ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node);
+  return ts.findAncestor(declarations?.[0], isNamedType)?.name.text ?? '';
+}
+
 interface Strictness {
   /**
    * Whether additions to results count too. A required member breaks a test's stub, a kind in a union breaks an
-   * exhaustive `switch`, and even an optional key of `status()` breaks a comparison.
+   * exhaustive `switch`, and even an optional key breaks a comparison.
    */
   readonly freezesResults?: boolean;
 }
@@ -212,6 +224,16 @@ export function findBreaks(
     );
   }
 
+  /** Returns the optional keys that a result has gained. Tests do not compare instances of classes key by key. */
+  function newOptionalKeys(old: ts.Type, today: ts.Type): readonly ts.Symbol[] {
+    if (((symbolOf(today)?.flags ?? 0) & ts.SymbolFlags.Class) !== 0) return [];
+    return today.getProperties().filter((property) => {
+      if (!isPublic(property) || !isOptional(property) || propertyOf(old, property) !== undefined) return false;
+      const owner = declaringTypeOf(property);
+      return !noticeTypes.has(owner) && !inputTypes.test(owner);
+    });
+  }
+
   function compareObjects(old: ts.Type, today: ts.Type, direction: Direction, where: string): readonly string[] {
     if (direction === 'taken' && isMadeByUs(old) && isMadeByUs(today)) return [];
     const problems: string[] = [];
@@ -234,9 +256,12 @@ export function findBreaks(
     const isWritten =
       (direction === 'taken' || isStubbed) && !(today.isClass() && today.getProperty('stack') !== undefined);
     for (const property of isWritten ? required : []) {
-      if (propertyOf(old, property) === undefined && !isInherited(property))
+      const isExempt = direction === 'returned' && noticeTypes.has(declaringTypeOf(property));
+      if (propertyOf(old, property) === undefined && !isInherited(property) && !isExempt)
         problems.push(`${where}.${property.name} is new and required`);
     }
+    if (freezesResults && direction === 'returned')
+      problems.push(...newOptionalKeys(old, today).map(({ name }) => `${where}.${name} is a new key`));
     const statusKeys = freezesResults ? statusKeysOf(old) : [];
     for (const key of statusKeys.length > 0 ? statusKeysOf(today) : []) {
       if (!statusKeys.includes(key)) problems.push(`${where}.${key} is a new key`);
