@@ -6,9 +6,12 @@ export interface RecordedDatabase {
   readonly tables: Readonly<Record<string, readonly (readonly [key: IDBValidKey, value: RecordedValue])[]>>;
 }
 
-/** Bytes and keys are base64. */
+/** Bytes, blobs and keys are base64. `items` and `fields` are an array and an object that contain those. */
 type RecordedValue =
   | { readonly bytes: string }
+  | { readonly blob: string }
+  | { readonly items: readonly RecordedValue[] }
+  | { readonly fields: Readonly<Record<string, RecordedValue>> }
   | { readonly publicKey: string; readonly privateKey: string }
   | { readonly value: unknown };
 
@@ -21,7 +24,13 @@ export async function restoreDatabases(recorded: string): Promise<void> {
   const bytesOf = (text: string): Uint8Array<ArrayBuffer> => Uint8Array.from(atob(text), (one) => one.charCodeAt(0));
   const valueOf = async (stored: RecordedValue): Promise<unknown> => {
     if ('bytes' in stored) return bytesOf(stored.bytes);
+    if ('blob' in stored) return new Blob([bytesOf(stored.blob)]);
     if ('value' in stored) return stored.value;
+    if ('items' in stored) return Promise.all(stored.items.map(valueOf));
+    if ('fields' in stored) {
+      const fields = Object.entries(stored.fields).map(async ([name, field]) => [name, await valueOf(field)] as const);
+      return Object.fromEntries(await Promise.all(fields));
+    }
     const [publicKey, privateKey] = await Promise.all([
       crypto.subtle.importKey('raw', bytesOf(stored.publicKey), 'Ed25519', true, ['verify']),
       crypto.subtle.importKey('pkcs8', bytesOf(stored.privateKey), 'Ed25519', false, ['sign']),
