@@ -14,6 +14,7 @@ import type { Member } from '../member/member.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type { GroupMessage, MemberMessage, RecoveryMessage } from '../transport/messages.ts';
 import type { AdmissionDenial, Connector, GroupEntry, RefusalNotice, TokenOptions } from '../transport/transport.ts';
+import type { CopyVerifier } from './copy-reading.ts';
 import type { AdmittedLink } from './group-links.ts';
 import type { OpeningOptions } from './opening-options.ts';
 import type { GroupPlatform } from './platform.ts';
@@ -52,6 +53,8 @@ export type SwitchStep = 'store-abandoned' | 'links-transferred' | 'visible';
 
 /** An optional capability of one open group. Hooks run in the order of the list. */
 export interface GroupFeature {
+  /** At most one feature has this. */
+  readonly copyVerifier?: CopyVerifier;
   /** Called for each replica before it applies its first entry. For the first one, `replicas` is not set yet. */
   onReplicaCreated?(replica: AnyReplica): void;
   /** Runs when the first replica has started, before the group attaches to the links. */

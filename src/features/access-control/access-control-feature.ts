@@ -18,6 +18,7 @@ import type { InviteTerms, UnusedInvite } from '../../group/users.ts';
 import type { AwaitedOwner } from '../../group/versions.ts';
 import { AccessControl } from './access-control.ts';
 import type { OtherSide } from './admission-gate.ts';
+import { admitToCopy, CopyAccess, type OpenedCopy } from './copy-access.ts';
 import { LeftOutWatch } from './left-out-watch.ts';
 import { tableOf } from './member/access-policy.ts';
 import { encodeOperation } from './table/operations.ts';
@@ -30,6 +31,7 @@ export interface AccessControlKeys {
   readonly browser: HostSigner;
   readonly firstInvites: readonly InviteTerms[];
   readonly fallbackInvite: KeyPair | null;
+  readonly copy: OpenedCopy | null;
 }
 
 /**
@@ -40,10 +42,13 @@ function hasBothLinks({ record, credentials, invite }: OpeningGroup): boolean {
   return record.keys === undefined && credentials.kind === 'full' && invite?.access === credentials.readOnlyAccess;
 }
 
+/** @throws RaftError NOT_ALLOWED for a copy of another user */
 export async function loadKeys(opening: OpeningGroup): Promise<AccessControlKeys> {
-  const { record, credentials, platform } = opening;
+  const { machine, record, credentials, platform } = opening;
+  const browser = await hostSigner(platform.database);
   return {
-    browser: await hostSigner(platform.database),
+    browser,
+    copy: machine.hasPeople === undefined ? null : await admitToCopy(opening, browser),
     firstInvites: await firstInvites(record, credentials),
     fallbackInvite: hasBothLinks(opening) ? await readOnlyLinkKeys(credentials) : null,
   };
@@ -54,6 +59,7 @@ export class AccessControlFeature implements GroupFeature {
   /** The implementation of `group.me`, `group.users` and `group.invites`. Null for a log-only member. */
   readonly users: GroupUsers | null;
   readonly leftOut: LeftOutWatch;
+  readonly copyVerifier: CopyAccess;
   readonly #context: FeatureContext;
   readonly #unusedInvites: UnusedInviteWatch;
 
@@ -63,6 +69,7 @@ export class AccessControlFeature implements GroupFeature {
     const hasMay = machine.hasPeople !== undefined;
     this.#context = context;
     this.leftOut = new LeftOutWatch(context);
+    this.copyVerifier = new CopyAccess(context, keys.browser);
     this.#unusedInvites = new UnusedInviteWatch(context);
     this.access = new AccessControl({
       record,

@@ -21,6 +21,7 @@ import { AdmissionGate, type OtherSide } from './admission-gate.ts';
 import { AdmissionRecheck } from './admission-recheck.ts';
 import { Calendar, stampedAtIn } from './calendar.ts';
 import { type CryptoFailures, WebCryptoKeys } from './keys/device-keys.ts';
+import type { OpenedCopy } from './copy-access.ts';
 import type { UsersHost } from './group-users.ts';
 import type { GroupSecret } from '../../identity/stored-keys.ts';
 import { GroupSecrets } from './group-secrets.ts';
@@ -57,6 +58,8 @@ export interface AccessControlInit {
   /** See `AdmissionGateInit.fallbackInvite`. */
   readonly fallbackInvite?: KeyPair | null;
   readonly generation: () => Generation;
+  /** Set if the group is a copy of another one. */
+  readonly copy?: OpenedCopy | null;
   /** See `AdmissionGateInit`. */
   readonly onUnsignedRecovery?: () => void;
   readonly features: () => readonly GroupFeature[];
@@ -161,7 +164,9 @@ export class AccessControl {
 
   /** Reconnects whenever peers must repeat the admission check, to admit this browser or to report its removal. */
   ensureAdmission(reconnect: () => void): void {
-    const { hasMay, record } = this.#init;
+    const { hasMay, record, copy } = this.#init;
+    // A copy's user was checked before it opened, and what its log says about this browser is history.
+    if (copy) return;
     void this.recheck.run(reconnect);
     // The removal is handled like a denial, so a standby invite still applies.
     void stopOnKnownRemoval(this.#replica, () =>
@@ -177,16 +182,16 @@ export class AccessControl {
 
   /** Returns the policy for a new `Member`. See `StoredReplica.staleGeneration`. */
   forMember(staleGeneration?: Generation): MemberPolicy {
-    const { record, credentials, generation, firstInvites, platform } = this.#init;
+    const { record, credentials, generation, firstInvites, platform, copy } = this.#init;
     return accessPolicy({
       table: new AccessTable(),
       keys: this.keys,
-      group: signedGroup(record.group, record.generation),
-      generationAt: (index) => recoveryBefore(staleGeneration ?? generation(), index),
+      group: signedGroup(record.group, copy?.generation ?? record.generation),
+      generationAt: (index) => recoveryBefore(staleGeneration ?? copy?.generation ?? generation(), index),
       founding: credentials.kind === 'full' && !platform.isGuest ? () => firstInvites : null,
       missedTime: this.#calendar,
       isOwner: platform.isOwner,
-      account: record.account,
+      account: copy?.account ?? record.account,
       wasServer: (id) => this.#replica.current.lastSeen.wasServer(id),
     });
   }

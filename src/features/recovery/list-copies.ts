@@ -1,7 +1,9 @@
 /** Implements `group.listCopies`: finds the copies in which this host has retained a replaced log (I4). */
+import type { Entry } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import type { GroupCopy } from '../../group/split.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
+import type { AnyMachine } from '../../host/feature.ts';
 import { convertPayload } from '../../machine/command-conversion.ts';
 import { proposalIn } from '../../machine/command-ids.ts';
 import { decodeCommand } from '../../machine/log-command.ts';
@@ -17,19 +19,36 @@ export async function listCopies(context: FeatureContext): Promise<readonly Grou
   const awaitsComparison = ({ group, lost }: GroupRecord): boolean =>
     lost === undefined && retainedLogs.some((log) => log.group === group);
   const copies = records.filter((copy) => copy.origin?.group === record.group && !awaitsComparison(copy));
-  return Promise.all(copies.map((copy) => describe(context, copy)));
+  const listed: GroupCopy<never>[] = [];
+  for (const copy of copies) if (await isOwn(context, copy)) listed.push(await describe(context, copy));
+  return listed;
+}
+
+/** A copy can outlast its group, and so be there when the next user of the browser joins (P25). */
+async function isOwn({ features, record }: FeatureContext, copy: GroupRecord): Promise<boolean> {
+  const verifier = features.find((feature) => feature.copyVerifier)?.copyVerifier;
+  return verifier ? verifier.isOwn(copy) : copy.replaced?.account === record.account;
 }
 
 async function describe({ platform, machine }: FeatureContext, copy: GroupRecord): Promise<GroupCopy<never>> {
   // Releases before 0.8 have not recorded what was lost.
   const { indexes, isComplete } = copy.lost ?? { indexes: [], isComplete: false };
-  const lost = new Set(indexes);
   const entries = await entriesOf(platform.database, storeOf(copy));
-  const commands = entries.flatMap((entry) => {
+  const commands = lostCommands(machine, copy, entries).map(({ command }) => command);
+  return { id: copy.group, commands, isComplete: isComplete && commands.length === indexes.length };
+}
+
+/** Returns `GroupCopy.commands`, each with its entry. */
+export function lostCommands(
+  machine: AnyMachine,
+  copy: GroupRecord,
+  entries: readonly Entry[],
+): { readonly entry: Entry; readonly command: never }[] {
+  const lost = new Set(copy.lost?.indexes);
+  return entries.flatMap((entry) => {
     const proposal = lost.has(entry.index) ? proposalIn(entry) : null;
     const payload = proposal && convertPayload(machine, proposal.payload, machine.version);
     const decoded = payload === null || payload instanceof RaftError ? null : decodeCommand(machine, payload);
-    return decoded === null ? [] : [decoded.command];
+    return decoded === null ? [] : [{ entry, command: decoded.command }];
   });
-  return { id: copy.group, commands, isComplete: isComplete && commands.length === indexes.length };
 }
