@@ -26,6 +26,8 @@ export interface ReplacedMember {
   readonly account?: PersonId;
   /** The digest of a state that the member had. It is not in the copy's store, where a replay would replace it. */
   readonly digest?: StoredDigest;
+  /** Whether `digest` was computed only when the copy was made, possibly after a replay. */
+  readonly isLateDigest?: boolean;
 }
 
 /** Whether commands are those of this browser's user. */

@@ -50,6 +50,12 @@ const full: Required<Omit<GroupRecord, 'keepsFailures'>> = {
   yielded: { member: record(group).member, generation: [{ id: otherGroup, index: 24, term: 25 }] },
   rivals: [{ host: hostOf(record(group).member), isFixed: true, generation: [{ id: group, index: 26, term: 27 }] }],
   lost: { indexes: [28, 30], isComplete: true },
+  replaced: {
+    account: 'auth0|zoë' as PersonId,
+    digest: { index: 30, time: 31, form: 1, substitute: 0, digest: 32 },
+    isLateDigest: true,
+  },
+  decided: ['own', 'others'],
   isIncomplete: true,
   origin: { group: otherGroup, serverKey: 'K'.repeat(43) },
   timeOffset: -90_000_000_000,

@@ -1,17 +1,31 @@
 /** Finds the commands that a member lacks in comparison with the cloned or recovered replica that it replaces (I4). */
 import type { Entry } from '../../core/types.ts';
+import type { AnyMachine } from '../../host/feature.ts';
 import type { CommandPolicy } from '../../machine/command-policy.ts';
 import { decodeCommand, decodePayload, type SessionId } from '../../machine/log-command.ts';
+import type { MachineDefinition } from '../../machine/machine.ts';
 import { isUnapplied } from '../../machine/replicated-machine.ts';
 import type { LogEntry, LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
 import { type History, missingIds, proposalIn } from '../../machine/command-ids.ts';
+import { digestOfState } from '../../member/snapshots/replay-check.ts';
 import type { LostEntries } from '../../storage/retained-log.ts';
+import type { StoredDigest } from '../../storage/storage.ts';
 
 /** Returns how far a member has applied its log. */
 export function progressOf({ appliedIndex, savedCommit, components }: Member<unknown, never, unknown>): LogProgress {
   const { machine } = components;
   return { applied: appliedIndex, commit: Math.max(savedCommit, appliedIndex), sessions: machine.sessionProgress };
+}
+
+/** Returns the digest of a member's state, or null if it has halted or its machine has none. */
+export function digestOf(code: AnyMachine, { components }: Member<unknown, never, unknown>): StoredDigest | null {
+  const { machine, applier } = components;
+  if (!machine.hasState || applier.haltReason !== null) return null;
+  return digestOfState(
+    { definition: code as MachineDefinition<unknown, unknown, unknown>, machine },
+    applier.lastCommand,
+  );
 }
 
 /** Each side of a split has such entries, even if nobody has written there. */

@@ -21,7 +21,7 @@ import { type Database, type GroupChange, type GroupRecord, storeOf } from '../.
 import { newGroupId, newMemberId, type SnapshotReader, storeNewMember, writeMember } from '../../storage/new-member.ts';
 import { withAllCommitted } from '../../storage/restore-backup.ts';
 import type { LostEntries } from '../../storage/retained-log.ts';
-import { loadFrom, resultOf, type StoredDigest } from '../../storage/storage.ts';
+import { loadFrom, resultOf, type Storage, type StoredDigest } from '../../storage/storage.ts';
 
 /** The state in a backup file or store. Its log may extend beyond its commit index. */
 export interface Backup extends CommittedState {
@@ -123,6 +123,8 @@ export function leavingStoreBehind(record: GroupRecord, generation: Generation):
 export interface Retention {
   /** Absent if the log has yet to be compared with the group. */
   readonly lost?: LostEntries;
+  /** Hashes the state of the log in this tab. It stands in for the digest that a store in memory does not keep. */
+  readonly digestState?: () => StoredDigest | null;
   /** Receives the id of the group that holds the log, before the member is replaced. */
   stored(kept: GroupId): Promise<void> | void;
 }
@@ -140,10 +142,12 @@ export async function replaceClonedMember(
   random: RandomBytes,
   inspectLog: (entries: readonly Entry[]) => Retention | null,
 ): Promise<void> {
-  const preserve: PreserveStore = async (state, read, digest) => {
+  const preserve: PreserveStore = async (state, read, { durability, digestSlot }) => {
     const retention = inspectLog(state.entries);
     if (retention === null) return;
     const { lost } = retention;
+    const isLateDigest = durability === 'memory';
+    const digest = isLateDigest ? retention.digestState?.() : digestSlot?.digest;
     const group = newGroupId(random);
     const member = newMemberId(database.host, random);
     const { machine, name, account } = record;
@@ -156,7 +160,7 @@ export async function replaceClonedMember(
       machine,
       signaling: null,
       origin: { group: record.group, serverKey: serverKeyOf(record.signaling) },
-      replaced: { ...(account !== undefined && { account }), ...(digest && { digest }) },
+      replaced: { ...(account !== undefined && { account }), ...(digest && { digest, isLateDigest }) },
       ...(lost && { lost }),
       ...(name !== undefined && { name }),
       ...(record.keys && { generation: copiedFrom(record.group, generationOfLog(record)) }),
@@ -189,7 +193,7 @@ function recoveriesBefore(
 }
 
 /** A callback that can preserve the contents of a store before the store is replaced. */
-type PreserveStore = (state: PersistentState, read: SnapshotReader, digest: StoredDigest | null) => Promise<void>;
+type PreserveStore = (state: PersistentState, read: SnapshotReader, storage: Storage) => Promise<void>;
 
 async function replace(
   database: Database,
@@ -210,7 +214,7 @@ async function replace(
         if (snapshot) before.readSnapshot(snapshot, offset, length, done);
         else done(new Uint8Array(0));
       });
-    await preserve?.(state, read, before.digestSlot?.digest ?? null);
+    await preserve?.(state, read, before);
     const { state: next, generation, read: readNext = read } = await renew(state, member);
     const { spareStores = [] } = (await database.group(record.group)) ?? {};
     await database.updateGroup(record.group, { spareStores: [...new Set([...spareStores, storeOf(record), store])] });

@@ -9,7 +9,7 @@ import { type Generation, isDroppedBy, type Recovery, sharedLength } from '../..
 import type { GroupId } from '../../ids.ts';
 import type { LogEntry } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
-import { logComparison, lostEntries, lostIds, progressOf } from './log-comparison.ts';
+import { digestOf, logComparison, lostEntries, lostIds, progressOf } from './log-comparison.ts';
 import { forceNewGeneration, leavingStoreBehind, replaceClonedMember } from './new-generation.ts';
 import { replaceRecoveredMember, addRetainedLog, settleWhenReceived } from './retained-logs.ts';
 import type { LossReports } from './loss-reports.ts';
@@ -136,6 +136,10 @@ export async function replaceStaleStore(
       }
       losses.report(retained, missing, lostIds(member, progress, entries));
     };
-    return { lost: lostEntries(member, progress, entries, missing), stored };
+    return {
+      lost: lostEntries(member, progress, entries, missing),
+      stored,
+      digestState: () => digestOf(context.machine, replicas.visible.member),
+    };
   });
 }

@@ -12,7 +12,7 @@ import { isLogOnly } from '../../machine/log-command.ts';
 import type { LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
 import { entriesOf, type GroupRecord, storeOf, type Database } from '../../storage/database.ts';
-import { logComparison, lostEntries, lostIds } from './log-comparison.ts';
+import { digestOf, logComparison, lostEntries, lostIds } from './log-comparison.ts';
 import { replaceClonedMember } from './new-generation.ts';
 import type { LossReports } from './loss-reports.ts';
 import type { RetainedLog } from '../../storage/retained-log.ts';
@@ -48,14 +48,15 @@ export function settleWhenReceived({ record, platform, group, replicas }: Featur
  * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED; the member is then unchanged
  */
 export function replaceRecoveredMember(
-  { platform, machine }: FeatureContext,
+  { platform, machine, replicas }: FeatureContext,
   record: GroupRecord,
   progress: LogProgress,
 ): Promise<void> {
   const { database } = platform;
   const isNeeded = !isLogOnly(machine.version);
   const retain = (group: GroupId): Promise<void> => addRetainedLog(database, record.group, { ...progress, group });
-  return replaceClonedMember(database, record, randomOf(platform), () => (isNeeded ? { stored: retain } : null));
+  const retention = { stored: retain, digestState: () => digestOf(machine, replicas.networked.member) };
+  return replaceClonedMember(database, record, randomOf(platform), () => (isNeeded ? retention : null));
 }
 
 /**

@@ -38,9 +38,11 @@ export interface ReplayCheckInit {
     ReplicatedMachine<unknown, unknown, unknown>,
     'definition' | 'localInstance' | 'time' | 'version'
   >;
-  readonly persistent: PersistentState;
+  readonly persistent: Pick<PersistentState, 'entries'> & { readonly snapshot?: object | null };
   readonly slot: DigestSlot;
 }
+
+type StateSource = Pick<ReplayCheckInit, 'definition' | 'machine'>;
 
 export class ReplayCheck {
   readonly #init: ReplayCheckInit;
@@ -48,6 +50,8 @@ export class ReplayCheck {
   difference: { readonly index: Index; readonly message: string } | undefined;
   /** The stored digest, until the replay has reached or skipped its index. */
   #expected: StoredDigest | null;
+  /** The index at which the replay has reached the stored digest. */
+  #confirmed: Index | null = null;
   #hashing: { readonly work: DigestWork; readonly done: (digest: number) => void } | null = null;
   /** The index of the last command, unless a digest of its state has been started. */
   #unhashed: Index | null = null;
@@ -81,10 +85,8 @@ export class ReplayCheck {
     if (digest !== null) slot.digest = { index: 0, time: 0, form: definition.version, substitute: 0, digest };
   }
 
-  /** The version that defines the digest. A byte machine's `digest` method may change with each version of its code. */
   get #form(): number {
-    const { definition, machine } = this.#init;
-    return isReducer(definition) ? machine.localInstance.form : definition.version;
+    return formOf(this.#init);
   }
 
   get #isDevelopment(): boolean {
@@ -126,13 +128,17 @@ export class ReplayCheck {
     const missing = this.#missing;
     if (missing !== null && missing.substitute !== expected.substitute && !this.#isDevelopment) {
       // The next entry must not be applied before the result is known.
-      if (work.advance(Infinity) === expected.digest) return null;
+      if (work.advance(Infinity) === expected.digest) {
+        this.#confirmed = index;
+        return null;
+      }
       const why = `the replay from this code's \`initial\` reaches another state than this tab had ${placeOf(index)}`;
       return previousRequired(missing.version, why);
     }
     const done = (digest: number): void => {
       if (digest !== expected.digest) this.difference = { index, message: this.#describe(index) };
-      else if (this.#unhashed === index) this.#unhashed = null;
+      else this.#confirmed = index;
+      if (this.#confirmed === this.#unhashed) this.#unhashed = null;
     };
     this.#hashing = { work, done };
     this.#advance(stepsAtOnce);
@@ -180,6 +186,12 @@ export class ReplayCheck {
     this.#advance(stepsAtOnce);
   }
 
+  /** Completes the comparison without a pause. Returns the index up to which the replay is confirmed, if any. */
+  finish(): Index | null {
+    this.#advance(Infinity);
+    return this.#confirmed;
+  }
+
   /** Returns whether a sole voter should write the digest now, and if so, counts that write. */
   takeWrite(isLeaving: boolean): boolean {
     const isDue = isLeaving || this.#ticksSinceCommand >= (pausesBeforeWrites[this.#ownWrites] ?? Infinity);
@@ -215,6 +227,19 @@ export class ReplayCheck {
     this.#hashing?.done(digest);
     this.#hashing = null;
   }
+}
+
+/** Hashes the state after the command at `index`, without a pause. Returns null if the machine has no digest. */
+export function digestOfState(source: StateSource, index: Index): StoredDigest | null {
+  const { definition, machine } = source;
+  if (machine.time === null || !ReplayCheck.supports(definition)) return null;
+  const digest = unlessThrown(() => machine.localInstance.digest?.()?.advance(Infinity) ?? null);
+  return digest === null ? null : { index, time: machine.time, form: formOf(source), substitute: 0, digest };
+}
+
+/** Returns the version that defines the digest. A byte machine's `digest` may change with each version of its code. */
+function formOf({ definition, machine }: StateSource): number {
+  return isReducer(definition) ? machine.localInstance.form : definition.version;
 }
 
 const isReducer = (definition: AnyDefinition): boolean => 'apply' in definition;

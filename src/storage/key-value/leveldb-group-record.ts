@@ -171,14 +171,15 @@ export function readGroup(fields: FieldReader): GroupRecord {
   };
 }
 
-function replacedFields({ account, digest }: ReplacedMember): unknown[] {
-  return [account ?? null, digest === undefined ? null : digestFields(digest)];
+function replacedFields({ account, digest, isLateDigest = false }: ReplacedMember): unknown[] {
+  return [account ?? null, digest === undefined ? null : digestFields(digest), isLateDigest];
 }
 
 function readReplaced(fields: FieldReader): ReplacedMember {
   const account = fields.textOrNull(isText) as PersonId | null;
   const digest = fields.takeNull() ? null : fields.record(readDigest);
-  return { ...(account !== null && { account }), ...(digest && { digest }) };
+  const isLateDigest = fields.boolean();
+  return { ...(account !== null && { account }), ...(digest && { digest, isLateDigest }) };
 }
 
 function readSighting(fields: FieldReader): [string, Sighting] {
