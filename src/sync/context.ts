@@ -1,11 +1,14 @@
 /** The interfaces by which the parts of a tracker meet. `tracker.ts` assembles them. */
 import type { RaftError } from '../errors.ts';
 import type { Group } from '../group/group.ts';
+import type { CopyAuthor } from '../host/copy-reading.ts';
 import type { FailureSource } from '../host/failure-source.ts';
 import type { GroupId, PersonId } from '../ids.ts';
 import type { KeptTable } from '../storage/kept-table.ts';
+import type { Authorship } from '../storage/retained-log.ts';
 import type { GroupMemory, SyncEnvironment } from './environment.ts';
-import type { SyncQuestion, SyncTexts } from './texts.ts';
+import type { CopyReplay } from './replay-copy.ts';
+import type { AllTexts, SyncQuestion } from './texts.ts';
 import type {
   Draft,
   NoticeAction,
@@ -20,9 +23,20 @@ import type {
 export type SomeGroup = Group<unknown, unknown, unknown>;
 export type SomeOptions = SyncOptions<unknown, unknown>;
 
+/** Where a command of a copy comes from. */
+export interface CommandOrigin {
+  /** Null if no signature proves one, or the copy no longer knows the signing device. */
+  readonly author: CopyAuthor | null;
+  /** Whether this browser has written it while the group had no authors. */
+  readonly isFromThisBrowser: boolean;
+  /** Whether a later rollback has brought it back. */
+  readonly isRestored: boolean;
+}
+
 /** What reading a copy has found. */
-export interface CopyContent {
-  readonly state: unknown;
+export interface CopyContent extends CopyReplay {
+  /** One for each of `GroupCopy.commands`. Empty if the machine has no access control. */
+  readonly origins: readonly CommandOrigin[];
   /** Whether its log has lost commands beyond `GroupCopy.commands`. Release 0.8.0 omitted those it could not decode. */
   readonly hasUnlisted: boolean;
 }
@@ -49,8 +63,11 @@ export interface SyncHost {
   preview(command: unknown, rules: 'in-force' | 'upgraded'): RaftError | 'applied' | 'unknown';
   /** Whether a replaced log has yet to be compared with the group, after which `listCopies` may have it. */
   awaitsComparison(): Promise<boolean>;
-  /** Resolves with null unless this code has applied the copy's whole log, and reached the same state as before. */
+  /** Resolves with null unless this code has applied the copy's whole log. Changes nothing. */
   readCopy(id: GroupId): Promise<CopyContent | null>;
+  /** Reads the offers of a copy about which its user has decided. Null if the copy no longer exists. */
+  decidedOffers(id: GroupId): Promise<readonly Authorship[] | null>;
+  saveDecidedOffers(id: GroupId, decided: readonly Authorship[]): Promise<void>;
   /** Deletes a copy, if it still exists. */
   forgetCopy(id: GroupId): Promise<void>;
 }
@@ -59,7 +76,7 @@ export interface SyncHost {
 export interface PageContext {
   readonly environment: SyncEnvironment;
   readonly options: SomeOptions;
-  readonly texts: SyncTexts;
+  readonly texts: AllTexts;
   /** Invalidates the status at once, and defers one round of `reconcile` and of notifications. */
   changed(): void;
   /** Runs code of the application. If it throws, reports that as an uncaught error, and returns undefined. */

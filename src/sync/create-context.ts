@@ -3,18 +3,18 @@ import { callListener } from '../observable.ts';
 import type { PageContext, SomeGroup, SomeOptions, SyncContext } from './context.ts';
 import type { SyncEnvironment } from './environment.ts';
 import { syncHost } from './sync-host.ts';
-import { type SyncQuestion, type SyncTexts, textsOf } from './texts.ts';
+import { type SyncQuestion, type AllTexts, textsOf } from './texts.ts';
 import type { NoticeAction } from './types.ts';
 
 type TextFunction = (...values: unknown[]) => unknown;
 
 /** Returns the texts. A function of the application that throws or returns nothing falls back to English. */
-function guardedTexts(options: SomeOptions, guarded: PageContext['guarded']): SyncTexts {
+function guardedTexts(options: SomeOptions, guarded: PageContext['guarded']): AllTexts {
   const english = textsOf({ ...options, texts: {} });
   const texts = textsOf(options);
   for (const [key, own] of Object.entries(options.texts ?? {})) {
     if (typeof own !== 'function') continue;
-    const fallback = english[key as keyof SyncTexts] as TextFunction;
+    const fallback = english[key as keyof AllTexts] as TextFunction;
     const text: TextFunction = (...values) => guarded(() => (own as TextFunction)(...values)) ?? fallback(...values);
     Object.assign(texts, { [key]: text });
   }
@@ -33,7 +33,7 @@ export function createPageContext(
   environment: SyncEnvironment,
   changed: () => void,
 ): PageContext {
-  let cached: { readonly options: SomeOptions; readonly texts: SyncTexts } | undefined;
+  let cached: { readonly options: SomeOptions; readonly texts: AllTexts } | undefined;
 
   function guarded<Value>(call: () => Value): Value | undefined {
     let value: Value | undefined;

@@ -1,28 +1,33 @@
 /**
- * Offers the changes that a recovery has dropped, and sends none unasked. They stay in their copy, which is deleted
- * only if the user discards it, if the ticked changes of a whole offer are on disk, or if the group has all its
- * commands.
+ * Offers the changes that a recovery has dropped, and sends none unasked. In a group with authors, a copy has two
+ * offers: the user's own commands, and those of others. An offer is decided when the user discards it, or when its
+ * ticked changes are on disk and it was whole. The copy's record keeps the first decision, and the last one deletes the
+ * copy. It is deleted unasked only if the group has all its commands.
  *
- * An open copy cannot be deleted, so the tabs of a browser read, add and delete under one lock.
+ * The tabs of a browser read, add, decide and delete under one lock.
  */
 import { RaftError } from '../errors.ts';
 import type { GroupId } from '../ids.ts';
 import { SerialQueue } from '../queue.ts';
+import type { Authorship } from '../storage/retained-log.ts';
 import type { Changes, Part, SyncContext } from './context.ts';
-import { LostCopy, type OfferedChange } from './lost-copy.ts';
-import type { SyncNotice } from './types.ts';
+import { LostCopy, type Offer, type OfferedChange } from './lost-copy.ts';
+import { choiceOf, emptyText, offerText } from './lost-notices.ts';
+import type { NoticeAction, SyncNotice } from './types.ts';
 
 const lockWaitMs = 10_000;
 /** The delays before the copies are listed again. A comparison that finds no loss causes no event. */
 const afterComparingMs = 500;
 const afterFailureMs = 5000;
 
+const offers: readonly Offer[] = ['all', 'own', 'others'];
+
 export class LostWork implements Part {
   readonly #context: SyncContext;
   readonly #changes: Changes;
   readonly #queue = new SerialQueue();
-  /** The copies that this tab has tried to delete by itself since it last listed them. */
-  readonly #deleting = new Set<GroupId>();
+  /** The steps that this tab has tried by itself since it last listed the copies. */
+  readonly #tried = new Set<string>();
   #copies: readonly LostCopy[] = [];
   #listing: 'incomplete' | 'complete' | { readonly error: unknown } = 'incomplete';
   #hasJoined = false;
@@ -52,7 +57,10 @@ export class LostWork implements Part {
 
   /** The number of copies that may have changes which the group lacks. */
   count(): number {
-    const mayHaveChanges = (copy: LostCopy): boolean => !copy.comparison?.isWhole || this.#offerOf(copy).length > 0;
+    const mayHaveChanges = (copy: LostCopy): boolean => {
+      const { comparison } = copy;
+      return !comparison?.isWhole || comparison.fidelity !== 'same' || this.#changesOf(copy).length > 0;
+    };
     return this.#undecided.filter(mayHaveChanges).length;
   }
 
@@ -66,19 +74,27 @@ export class LostWork implements Part {
       this.#load();
     }
     if (!hasJoined) return;
-    for (const { id, phase, comparison } of this.#copies) {
-      const isUnneeded = phase === 'added' ? this.#isAllOnDisk : comparison?.isRedundant;
-      if (!isUnneeded || this.#deleting.has(id)) continue;
-      this.#deleting.add(id);
-      this.#forget(id).catch(() => this.#loadAfter(afterFailureMs));
+    for (const copy of this.#copies) {
+      for (const [offer, phase] of copy.phases) {
+        if (phase === 'added' && this.#isAllOnDisk)
+          this.#tryOnce(`${copy.id}.${offer}`, () => this.#decide(copy, offer));
+      }
+      if (copy.comparison?.isRedundant) this.#tryOnce(copy.id, () => this.#delete(copy.id));
     }
   }
 
+  #tryOnce(name: string, step: () => Promise<void>): void {
+    if (this.#tried.has(name)) return;
+    this.#tried.add(name);
+    this.#inTurn(step).catch(() => this.#loadAfter(afterFailureMs));
+  }
+
   notices(): SyncNotice[] {
-    // One offer at a time, because several copies can have the same changes.
-    const offered = this.#undecided.find((copy) => this.#offerOf(copy).length > 0);
-    const shown = offered ? [offered] : this.#undecided.filter(({ phase }) => phase === 'offered');
-    const notices = shown.map((copy) => this.#noticeOf(copy));
+    // One copy at a time, because several can have the same changes.
+    const offered = this.#undecided.find((copy) => this.#changesOf(copy).length > 0);
+    const notices = offered
+      ? offers.flatMap((offer) => this.#offerNotice(offered, offer) ?? [])
+      : this.#undecided.filter(({ phases }) => phases.size === 0).map((copy) => this.#emptyNotice(copy));
     if (typeof this.#listing === 'object') {
       notices.push({ id: 'copies', kind: 'error', text: this.#context.texts.error(this.#listing.error), actions: [] });
     }
@@ -94,28 +110,46 @@ export class LostWork implements Part {
 
   get #undecided(): LostCopy[] {
     if (!this.#hasJoined || !this.#changes.isLoaded) return [];
-    return this.#copies.filter((copy) => copy.phase !== 'added' && !copy.comparison?.isRedundant);
+    const isAdded = (copy: LostCopy): boolean =>
+      [...copy.phases.values()].includes('added') && this.#changesOf(copy).length === 0;
+    return this.#copies.filter((copy) => !isAdded(copy) && !copy.comparison?.isRedundant);
   }
 
-  #offerOf({ comparison }: LostCopy): OfferedChange[] {
-    return comparison?.changes.filter(({ id }) => !this.#changes.isTaken(id)) ?? [];
+  /** Returns the changes that are still on offer. */
+  #changesOf({ comparison, phases }: LostCopy): OfferedChange[] {
+    const isOffered = ({ id, offer }: OfferedChange): boolean =>
+      phases.get(offer) !== 'added' && !this.#changes.isTaken(id);
+    return comparison?.changes.filter(isOffered) ?? [];
   }
 
-  #noticeOf(copy: LostCopy): SyncNotice {
+  #emptyNotice(copy: LostCopy): SyncNotice {
+    const text = emptyText(this.#context.texts, copy.comparison);
+    return { id: `copy.${copy.id}`, kind: 'lost', text, actions: [this.#discardCopy(copy)] };
+  }
+
+  #offerNotice(copy: LostCopy, offer: Offer): SyncNotice | null {
     const context = this.#context;
     const { texts } = context;
-    const discard = context.action(texts.discardLost, () => this.#forget(copy.id), 'danger');
-    const notice = { id: `copy.${copy.id}`, kind: 'lost', actions: [discard] };
-    if (copy.comparison === null) return { ...notice, text: texts.lostUnreadable };
-    const { isWhole } = copy.comparison;
-    const choices = this.#offerOf(copy).map(({ id, label, isDoubtful }) => ({
-      id,
-      label,
-      ...(isDoubtful && { doubt: texts.doubtful }),
-    }));
-    if (choices.length === 0) return { ...notice, text: isWhole ? texts.lostNothing : texts.lostInPart };
-    const add = context.action(texts.addLost, (ticked) => this.#add(copy, ticked), 'primary');
-    return { ...notice, text: isWhole ? texts.lost : texts.lostInPart, choices, actions: [add, discard] };
+    const changes = this.#changesOf(copy).filter((change) => change.offer === offer);
+    if (copy.comparison === null || changes.length === 0) return null;
+    const isOnlyOffer = !copy.hasOfferBesides(offer);
+    const addLabel = offer === 'others' ? texts.addLostOfOthers : texts.addLost;
+    const add = context.action(addLabel, (ticked) => this.#add(copy, offer, ticked), 'primary');
+    const discard = isOnlyOffer
+      ? this.#discardCopy(copy)
+      : context.action(texts.discardOffer, () => this.#inTurn(() => this.#decide(copy, offer)), 'danger');
+    return {
+      id: offer === 'others' ? `copy.${copy.id}.others` : `copy.${copy.id}`,
+      kind: 'lost',
+      text: offerText(context, copy.comparison, { offer, changes, isOnlyOffer }),
+      choices: changes.map((change) => choiceOf(context, change)),
+      actions: [add, discard],
+    };
+  }
+
+  #discardCopy({ id }: LostCopy): NoticeAction {
+    const context = this.#context;
+    return context.action(context.texts.discardLost, () => this.#inTurn(() => this.#delete(id)), 'danger');
   }
 
   #load(): void {
@@ -146,44 +180,66 @@ export class LostWork implements Part {
     const copies: LostCopy[] = [];
     for (const listed of await group.listCopies()) {
       const known = this.#copies.find(({ id, content }) => id === listed.id && content !== null);
-      copies.push(known ?? new LostCopy(this.#context, listed, await this.#locked(() => host.readCopy(listed.id))));
+      const copy = known ?? new LostCopy(this.#context, listed, await this.#locked(() => host.readCopy(listed.id)));
+      if ((await this.#readDecisions(copy)) !== null) copies.push(copy);
     }
     this.#copies = copies;
-    this.#deleting.clear();
+    this.#tried.clear();
     this.#listing = isComparing ? 'incomplete' : 'complete';
     if (isComparing) this.#loadAfter(afterComparingMs);
   }
 
-  /** Sends the ticked changes. Resolves with a sentence if the copy must stay on offer. */
-  async #add(copy: LostCopy, ticked: readonly string[]): Promise<string | undefined> {
-    if (copy.phase !== 'offered') return undefined;
-    const chosen = this.#offerOf(copy).filter(({ id }) => ticked.includes(id));
+  /** Another tab may have decided. Resolves with null if the copy no longer exists. */
+  async #readDecisions(copy: LostCopy): Promise<readonly Authorship[] | null> {
+    const decided = await this.#context.host.decidedOffers(copy.id);
+    copy.decided = decided ?? copy.decided;
+    return decided;
+  }
+
+  /** Sends the ticked changes. Resolves with a sentence if they must stay on offer. */
+  async #add(copy: LostCopy, offer: Offer, ticked: readonly string[]): Promise<string | undefined> {
+    if (copy.phases.has(offer)) return undefined;
+    const chosen = this.#changesOf(copy).filter((change) => change.offer === offer && ticked.includes(change.id));
     // Otherwise one careless click would delete everything.
     if (chosen.length === 0) return this.#context.texts.nothingTicked;
     // A ticked change may have been replaced by another since the user saw it.
     const isFinal = copy.comparison?.isWhole === true && chosen.length === ticked.length;
-    let isAdded = false;
     const add = async (): Promise<void> => {
-      await this.#send(copy.id, chosen);
-      // Delete before the next tab has the lock: `lostChanges` may give it other commands for the same changes.
-      // Otherwise, or after a failure, `reconcile` deletes the copy.
-      if (isFinal && this.#isAllOnDisk) await this.#delete(copy.id).catch(() => undefined);
+      if ((await this.#readDecisions(copy)) === null || copy.decided.includes(offer)) return;
+      await this.#send(chosen);
+      if (!isFinal) return;
+      copy.phases.set(offer, 'added');
+      // Decide before the next tab has the lock: `lostChanges` may give it other commands for the same changes.
+      // Otherwise, or after a failure, `reconcile` does it.
+      if (this.#isAllOnDisk) await this.#decide(copy, offer).catch(() => undefined);
     };
-    copy.phase = 'adding';
+    copy.phases.set(offer, 'adding');
     try {
-      await this.#queue.run(() => this.#locked(add));
-      isAdded = isFinal;
+      await this.#inTurn(add);
       return undefined;
     } finally {
-      copy.phase = isAdded ? 'added' : 'offered';
+      if (copy.phases.get(offer) === 'adding') copy.phases.delete(offer);
+      this.#context.changed();
     }
   }
 
+  /** Ends an offer, and deletes the copy if nothing else of it is left to decide. */
+  async #decide(copy: LostCopy, offer: Offer): Promise<void> {
+    const { group, host, environment } = this.#context;
+    const before = await this.#readDecisions(copy);
+    const isLast = copy.comparison?.isWhole === true && !copy.hasOfferBesides(offer);
+    if (before === null || offer === 'all' || isLast) return this.#delete(copy.id);
+    const decided = [...new Set([...before, offer])];
+    await host.saveDecidedOffers(copy.id, decided);
+    copy.decided = decided;
+    copy.phases.delete(offer);
+    environment.broadcast(group.id);
+    this.#context.changed();
+  }
+
   /** @throws RaftError the first refusal, after the other changes have been sent */
-  async #send(copy: GroupId, chosen: readonly OfferedChange[]): Promise<void> {
+  async #send(chosen: readonly OfferedChange[]): Promise<void> {
     const { group } = this.#context;
-    // The user may have decided in another tab.
-    if (!(await group.listCopies()).some(({ id }) => id === copy)) return;
     let firstRefusal: RaftError | null = null;
     for (const change of chosen) {
       if (this.#changes.isTaken(change.id)) continue;
@@ -207,8 +263,8 @@ export class LostWork implements Part {
     return fitted === undefined || host.preview(fitted, 'in-force') instanceof RaftError ? outcome : null;
   }
 
-  #forget(copy: GroupId): Promise<void> {
-    return this.#queue.run(() => this.#locked(() => this.#delete(copy)));
+  #inTurn(step: () => Promise<void>): Promise<void> {
+    return this.#queue.run(() => this.#locked(step));
   }
 
   async #delete(copy: GroupId): Promise<void> {

@@ -1,14 +1,19 @@
 /** Reads and deletes the copies that recoveries have left in the database of a group. See `SyncHost`. */
+import type { Entry } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { deleteStored } from '../host/delete-stored.ts';
+import { lostCommands } from '../features/recovery/list-copies.ts';
+import { readCopyLog, type VerifiedCopy } from '../host/copy-reading.ts';
 import type { LocalGroup } from '../host/local-group.ts';
 import { unsharedLock } from '../host/platform.ts';
-import type { GroupId } from '../ids.ts';
+import { type GroupId, hostOf } from '../ids.ts';
 import { proposalIn } from '../machine/command-ids.ts';
-import { isCommand } from '../machine/log-command.ts';
+import { decodeHeader, isCommand } from '../machine/log-command.ts';
 import { isUnapplied } from '../machine/replicated-machine.ts';
-import { entriesOf, type GroupRecord, storeOf } from '../storage/database.ts';
-import type { CopyContent, SomeGroup } from './context.ts';
+import type { GroupRecord } from '../storage/database.ts';
+import type { Authorship } from '../storage/retained-log.ts';
+import type { CommandOrigin, CopyContent } from './context.ts';
+import { replayCopy } from './replay-copy.ts';
 
 export async function awaitsComparison({ platform: { database }, record }: LocalGroup): Promise<boolean> {
   const { retainedLogs = [] } = (await database.group(record.group)) ?? {};
@@ -16,9 +21,8 @@ export async function awaitsComparison({ platform: { database }, record }: Local
   return copies.some((copy) => copy !== null && copy.lost === undefined);
 }
 
-async function hasUnlistedCommands({ platform, replicas }: LocalGroup, copy: GroupRecord): Promise<boolean> {
+function hasUnlistedCommands({ replicas }: LocalGroup, copy: GroupRecord, entries: readonly Entry[]): boolean {
   const listed = new Set(copy.lost?.indexes);
-  const entries = await entriesOf(platform.database, storeOf(copy));
   const { machine } = replicas.visible.member.components;
   return entries.some((entry) => {
     if (listed.has(entry.index) || !isUnapplied(entry, (session) => machine.lastOf(session))) return false;
@@ -27,22 +31,56 @@ async function hasUnlistedCommands({ platform, replicas }: LocalGroup, copy: Gro
   });
 }
 
+/** Returns whether the group has applied this very entry, because a later rollback has returned to its history. */
+function isRestored({ replicas }: LocalGroup, { index, term, data }: Entry): boolean {
+  const { appliedIndex, components } = replicas.visible.member;
+  const ours = index <= appliedIndex ? components.raft.entryAt(index) : undefined;
+  return ours?.term === term && ours.data.length === data.length && ours.data.every((byte, at) => byte === data[at]);
+}
+
+function originsOf(
+  local: LocalGroup,
+  copy: GroupRecord,
+  entries: readonly Entry[],
+  verified: VerifiedCopy,
+): CommandOrigin[] {
+  // Before access control was enabled, commands had no author. Only the first of a session names its member.
+  const proposals = entries.flatMap((entry) => proposalIn(entry) ?? []);
+  const fromHere = proposals.filter(
+    ({ proposer }) => proposer !== null && hostOf(proposer) === local.platform.database.host,
+  );
+  const sessions = new Set<string>(fromHere.map(({ session }) => session));
+  return lostCommands(local.machine, copy, entries).map(({ entry }) => {
+    const head = decodeHeader(entry.data);
+    return {
+      author: verified.authors.get(entry.index) ?? null,
+      isFromThisBrowser: !head.isSigned && sessions.has(head.session),
+      isRestored: isRestored(local, entry),
+    };
+  });
+}
+
 export async function readCopy(local: LocalGroup, id: GroupId): Promise<CopyContent | null> {
-  let copy: SomeGroup | undefined;
+  const { database } = local.platform;
   try {
-    const record = await local.platform.database.group(id);
+    const record = await database.group(id);
     if (record === null) return null;
-    const hasUnlisted = await hasUnlistedCommands(local, record);
-    // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- it returns what `Host.open` does
-    copy = (await local.openAnother(record)) as SomeGroup;
-    // `read` fails if the copy halts, as after a rollback. `state` would silently lack the later commands.
-    const { value: state } = await copy.read();
-    return copy.status().member.replayDifference ? null : { state, hasUnlisted };
+    const log = await readCopyLog(database, record);
+    const verifier = local.features.find((feature) => feature.copyVerifier)?.copyVerifier;
+    const verified = (await verifier?.verify(record, log)) ?? null;
+    return {
+      ...replayCopy(local.machine, record, log, verified),
+      hasUnlisted: hasUnlistedCommands(local, record, log.entries),
+      origins: verified === null ? [] : originsOf(local, record, log.entries, verified),
+    };
   } catch {
     return null;
-  } finally {
-    copy?.close();
   }
+}
+
+export async function decidedOffers({ platform }: LocalGroup, id: GroupId): Promise<readonly Authorship[] | null> {
+  const record = await platform.database.group(id);
+  return record && (record.decided ?? []);
 }
 
 /** @throws RaftError STORAGE_IN_USE if a tab has the copy open; STORAGE_FAILED */

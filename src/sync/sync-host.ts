@@ -6,7 +6,7 @@ import { rootOf } from '../transport/signaling/access-token.ts';
 import type { SomeGroup, SyncHost } from './context.ts';
 import type { SyncEnvironment } from './environment.ts';
 import { previewCommand } from './preview-command.ts';
-import { awaitsComparison, forgetCopy, readCopy } from './stored-copies.ts';
+import { awaitsComparison, decidedOffers, forgetCopy, readCopy } from './stored-copies.ts';
 
 /** A group's address comes from its invite, so a preview that opens a production link is connected to production. */
 function isOwnSite({ record, options }: LocalGroup, siteHost: string | null): boolean {
@@ -46,6 +46,8 @@ export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHo
     preview: (command, rules) => previewCommand(group, command, rules),
     awaitsComparison: () => awaitsComparison(local),
     readCopy: (id) => readCopy(local, id),
+    decidedOffers: (id) => decidedOffers(local, id),
+    saveDecidedOffers: (id, decided) => database.updateGroup(id, { decided }),
     forgetCopy: (id) => forgetCopy(local, id),
   };
 }

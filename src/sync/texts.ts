@@ -72,6 +72,22 @@ export interface SyncTexts {
   readonly lostUnreadable: string;
   /** A copy in which the application finds no missing change. */
   readonly lostNothing: string;
+  /** A copy that replays to another state than it had. */
+  readonly lostDiffers?: string;
+  /** A copy for which this page cannot tell whether it replays to the state that it had. */
+  readonly lostUnchecked?: string;
+  /** The user's own lost changes, while those of others are offered too. */
+  readonly lostOwn?: string;
+  /** The lost changes of other users, which become the user's own if they add them. */
+  readonly lostOfOthers?: (authors: readonly string[]) => string;
+  /** Follows `lostOwn` or `lostOfOthers` if all changes are listed. */
+  readonly lostUnticked?: string;
+  /** Follows the text for the results of `lostChanges` in a group with authors. */
+  readonly lostBecomeYours?: string;
+  /** Beside a lost change of another user. */
+  readonly madeBy?: (author: string) => string;
+  /** Replaces the name of an author who has none, or is not known. */
+  readonly unknownAuthor?: string;
   /** Beside a lost change that starts unticked. */
   readonly doubtful: string;
   /** The user has ticked no lost change. */
@@ -112,6 +128,8 @@ export interface SyncTexts {
   readonly reopen: string;
   /** The button that sends the ticked lost changes. */
   readonly addLost: string;
+  /** The button that sends the ticked lost changes of other users. */
+  readonly addLostOfOthers?: string;
 
   /** Continuing without missing browsers. `name` is null unless exactly one is missing, and has a name. */
   readonly recover: (name: string | null) => SyncQuestion;
@@ -123,7 +141,12 @@ export interface SyncTexts {
   readonly copy: SyncQuestion;
   /** Deleting a copy. */
   readonly discardLost: SyncQuestion;
+  /** Declining one of the two offers of a copy. */
+  readonly discardOffer?: SyncQuestion;
 }
+
+/** The texts after English ones have filled the gaps. */
+export type AllTexts = Required<SyncTexts>;
 
 const changes = (count: number): string => `${count} unsaved ${count === 1 ? 'change' : 'changes'}`;
 
@@ -149,7 +172,7 @@ function errorSentence(error: unknown): string {
   return error.issues?.[0]?.message ?? error.userMessage;
 }
 
-function englishTexts(noun: string): SyncTexts {
+function englishTexts(noun: string): AllTexts {
   return {
     labels: {
       update: `Update of the ${noun}`,
@@ -187,6 +210,15 @@ function englishTexts(noun: string): SyncTexts {
     lostInPart: `This browser has changes that the shared ${noun} lacks. The oldest cannot be listed, and stay stored.`,
     lostUnreadable: `This browser may have changes that the shared ${noun} lacks. They stay stored, but this page cannot read them: they may need another version of the app.`,
     lostNothing: `This browser has kept an earlier copy of this ${noun}. This page finds nothing in it to add, but details may differ.`,
+    lostDiffers: `This browser's earlier copy of this ${noun} now reads differently than when it was saved. It may have changes that are not listed, and stays stored. Tell the people who run this site before you discard it.`,
+    lostUnchecked: `This page cannot check that it reads this browser's earlier copy of this ${noun} as it was saved, so the copy may have changes that are not listed.`,
+    lostOwn: `This browser has changes of yours that the shared ${noun} lacks.`,
+    lostOfOthers: (authors) =>
+      `This browser has changes by ${new Intl.ListFormat('en').format(authors)} that the shared ${noun} lacks. If you add them, they become yours, as if you had made them.`,
+    lostUnticked: 'When you add some, the unticked ones are discarded.',
+    lostBecomeYours: 'The changes that you add become yours, even if somebody else has made them.',
+    madeBy: (author) => `By ${author}.`,
+    unknownAuthor: 'an unknown user',
     doubtful: 'Somebody else may have added, changed or removed this.',
     nothingTicked: 'Tick the changes that you want to add.',
 
@@ -208,6 +240,7 @@ function englishTexts(noun: string): SyncTexts {
     reload: 'Reload',
     reopen: 'Open again',
     addLost: `Add to the ${noun}`,
+    addLostOfOthers: `Add to the ${noun} as mine`,
 
     recover: (name) => [
       `Continue without ${name ?? 'them'}`,
@@ -239,11 +272,16 @@ function englishTexts(noun: string): SyncTexts {
       `This deletes this browser's earlier copy, with every change that the shared ${noun} lacks, listed or not. It cannot be undone.`,
       'Delete the copy',
     ],
+    discardOffer: [
+      'Discard',
+      `This discards the changes that are listed here, although the shared ${noun} may lack them. It cannot be undone.`,
+      'Discard these changes',
+    ],
   };
 }
 
 /** Returns the English texts with the application's replacements. */
-export function textsOf(options: { readonly noun?: string; readonly texts?: Partial<SyncTexts> }): SyncTexts {
+export function textsOf(options: { readonly noun?: string; readonly texts?: Partial<SyncTexts> }): AllTexts {
   const { noun = 'document', texts } = options;
   const english = englishTexts(noun);
   return { ...english, ...texts, labels: { ...english.labels, ...texts?.labels } };
