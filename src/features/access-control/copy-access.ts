@@ -75,6 +75,11 @@ async function inspect(database: Database, signer: HostSigner, copy: GroupRecord
     if (entry.index > (snapshot?.index ?? 0)) machine.apply(entry, proof);
     lastHolder = currentHolder() ?? lastHolder;
   }
+  // A user can choose a name after writing.
+  for (const [index, { id }] of authors) {
+    const name = table.user(id)?.name ?? '';
+    if (name !== '') authors.set(index, { id, name });
+  }
   // Had it been valid, such an entry could have given this browser to another user.
   const hasUnverifiedSignIn = entries.some((entry) => proofs.get(entry.index) === 'none' && isSignIn(entry, signer.id));
   const ofAccounts = hasUnverifiedSignIn || lastHolder === null ? 'unknown' : lastHolder;
