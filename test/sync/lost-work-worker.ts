@@ -34,13 +34,13 @@ const machine = defineMachine({
   initial: [] as string[],
   apply: (items: string[], item: string) => ({ state: [...items, item], result: null }),
 });
-const lostChanges: Options['lostChanges'] = (state, lost) =>
+const lostChanges: NonNullable<Options['lostChanges']> = (state, lost) =>
   lost.filter((item) => !state.includes(item)).map((item) => ({ command: item, label: item, isDoubtful: false }));
 
 const ignore = (): void => undefined;
 
 class Computer extends Browser {
-  readonly pages = new VirtualPages();
+  readonly pages: VirtualPages = new VirtualPages();
 
   protected override openDatabase(): KeptDatabase {
     return new KeptDatabase(this.identity, this.stores);
@@ -108,7 +108,7 @@ class Site {
     try {
       return await inEvent(() => act(host, tab as unknown as ProcessClock));
     } finally {
-      await inEvent(() => Promise.resolve(host.close()));
+      tab.later(() => host.close());
       await this.#scheduler.sleep(100);
       tab.exit();
     }
@@ -228,7 +228,7 @@ async function repeatedRollbacks(site: Site, computer: Computer, isOld: boolean)
 const scenarios = { ownUser, repeatedRollbacks };
 
 export interface Run {
-  readonly scenario: keyof typeof scenarios;
+  readonly scenario: 'ownUser' | 'repeatedRollbacks';
   /** Whether the copies are stored as by 0.9.0. */
   readonly isOld: boolean;
 }

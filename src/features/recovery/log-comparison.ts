@@ -3,7 +3,6 @@ import type { Entry } from '../../core/types.ts';
 import type { AnyMachine } from '../../host/feature.ts';
 import type { CommandPolicy } from '../../machine/command-policy.ts';
 import { decodeCommand, decodePayload, type SessionId } from '../../machine/log-command.ts';
-import type { MachineDefinition } from '../../machine/machine.ts';
 import { isUnapplied } from '../../machine/replicated-machine.ts';
 import type { LogEntry, LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
@@ -22,10 +21,7 @@ export function progressOf({ appliedIndex, savedCommit, components }: Member<unk
 export function digestOf(code: AnyMachine, { components }: Member<unknown, never, unknown>): StoredDigest | null {
   const { machine, applier } = components;
   if (!machine.hasState || applier.haltReason !== null) return null;
-  return digestOfState(
-    { definition: code as MachineDefinition<unknown, unknown, unknown>, machine },
-    applier.lastCommand,
-  );
+  return digestOfState({ definition: code, machine }, applier.lastCommand);
 }
 
 /** Each side of a split has such entries, even if nobody has written there. */
