@@ -28,12 +28,14 @@ import { OpenConnections } from '../transport/network/open-connections.ts';
 import { serveCommitRequests } from './commit-requests.ts';
 import { customDatabaseLock, sharedDatabase } from '../storage/indexeddb/database-names.ts';
 import { isMobileDevice } from '../transport/device.ts';
+import { textStorage } from './kept-text.ts';
 import { PageDatabase } from './page-database.ts';
 import { watchNetwork } from './page-network.ts';
 import { probeWebRtc } from './probe-webrtc.ts';
 import { findMissingFeature, usableLocks } from './required-features.ts';
 import { pagePlaces } from './page-places.ts';
 import { isOnlyHost, SignOutListener } from './sign-out-listener.ts';
+import { storedDraftsIn } from './stored-drafts.ts';
 import { superviseCrypto } from './supervise-crypto.ts';
 import { superviseDatabase } from './supervise-database.ts';
 import { testingHook } from './testing-hook.ts';
@@ -185,6 +187,7 @@ export async function openBrowserHost(options: HostOptions, listener: SharedHost
     hasSignOut: true,
     pagePlaces,
     isOnlyHost: () => isOnlyHost(locks),
+    ...(options.storage === 'indexeddb' && { storedDrafts: storedDraftsIn(textStorage(() => localStorage)) }),
     ...(options.storage !== 'memory' && { unloadTimes }),
     ...(options.storage === 'indexeddb' && options.requestPersistence && { proposed: requestPersistenceOnce }),
     fillRandom: (bytes) => crypto.getRandomValues(bytes as Uint8Array<ArrayBuffer>),

@@ -34,7 +34,7 @@ export const draftPrefix = (group: GroupId): string => `draft ${group} `;
 export const memoryErasers: Set<(group: GroupId) => void> = /* @__PURE__ */ new Set();
 
 /** Returns the key in `localStorage` which says that a group is tracked, and for which user. */
-export function markKeyOf(storage: TextStorage, group: GroupId): string {
+export function markKeyOf(storage: Pick<TextStorage, 'get'>, group: GroupId): string {
   return (storage.get(movedMark + group) === null ? firstMark : movedMark) + group;
 }
 

@@ -8,6 +8,7 @@ import type { RaftError } from '../errors.ts';
 import { warnOnce } from '../group/ignored-options.ts';
 import type { GroupId } from '../ids.ts';
 import type { KeptFailure, ProposalHandle, ProposalKeeper } from '../member/commands/proposal.ts';
+import type { Stamp } from '../storage/erasure-mark.ts';
 import type { KeptRow, KeptWrite } from '../storage/kept-table.ts';
 import { type Platform, randomOf } from './platform.ts';
 
@@ -28,6 +29,8 @@ export class FailureKeeper implements ProposalKeeper {
   declare take: KeptWrite | undefined;
   /** Whether rows are stored. See `GroupRecord.keepsFailures`. */
   declare keepsFailures: boolean | undefined;
+  /** See `Erasures.stamp`. Set once the group has a replica. */
+  declare stamp: (() => Stamp) | undefined;
   declare listener: ((failure: FailedCommand) => void) | undefined;
   /** The failures of restored commands that have preceded the listener. */
   readonly earlier: FailedCommand[] = [];
@@ -48,7 +51,9 @@ export class FailureKeeper implements ProposalKeeper {
     const row = {
       id: `${++this.#lastNumber}.${toBase64Url(randomOf(this.#platform)(12))}`,
       time: proposal.wallTime,
-      index: proposal.index,
+      ...this.stamp?.(),
+      // A refusal can be reported after later entries have been applied.
+      ...(proposal.index !== undefined && { index: proposal.index }),
       // IndexedDB would store the whole buffer of a view.
       payload: proposal.payload.slice(),
       error: { code: error.code, message: error.message, userMessage: error.userMessage, outcome: error.outcome },

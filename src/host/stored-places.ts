@@ -34,7 +34,7 @@ export type Place = (typeof places)[number];
 /**
  * - `delete`: `deleteStored` deletes all of the place.
  * - `caller`: `deleteStored` runs a step that its caller must supply, because only the caller knows which part goes.
- * - `holder`: the member or tracker that has the place open deletes the earlier part when it learns of the erasure.
+ * - `holder`: the tab or process that runs the member deletes it unasked: `HistoryErasure` and `StoreCleanup`.
  */
 export type Treatment = 'delete' | 'keep' | 'caller' | 'holder';
 
@@ -174,13 +174,13 @@ export const deletions = {
   },
   /** `users.erase` (P41). A queued command is not yet part of the group. */
   erasure: {
-    drafts: 'holder',
+    drafts: 'caller',
     copies: 'caller',
     tabOutboxes: 'keep',
-    keptChanges: 'holder',
+    keptChanges: 'caller',
     history: 'caller',
     serverPermissions: 'keep',
-    replacedStores: 'delete',
+    replacedStores: 'holder',
     member: 'holder',
     idleTime: 'keep',
     pendingInvite: 'keep',

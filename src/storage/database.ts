@@ -12,6 +12,7 @@ import type { Openings, Point } from '../identity/cloned-store.ts';
 import type { GroupRoom } from '../identity/group-room.ts';
 import type { SignOutNotice } from '../identity/sign-out-notice.ts';
 import { type GroupId, type PersonId, isGroupId, isMemberId } from '../ids.ts';
+import type { ErasureMark } from './erasure-mark.ts';
 import type { GroupTimes } from './group-times.ts';
 import type { HistoryStore } from './history-store.ts';
 import type { DatabaseUser } from './indexeddb/indexeddb-connection.ts';
@@ -160,6 +161,10 @@ export interface GroupRecord {
    * Whether a page has called `trackSync`, so that restored commands are kept if they fail before that call. @internal
    */
   readonly keepsFailures?: boolean;
+  /** What this host knows of the erasures of a group with accounts (P45). @internal */
+  readonly erasure?: ErasureMark;
+  /** Whether an erasure has deleted unsaved work, and the user has yet to dismiss the notice. @internal */
+  readonly hasErasedWork?: boolean;
 }
 
 /** For how long a group has been open since its last command. */
@@ -197,11 +202,6 @@ export interface Database extends HostIdentity {
   removeKept?(group: GroupId): Promise<unknown>;
   /** Opens a group's version history, or is the connection on which the optional code builds it. @internal */
   readonly history?: ((group: GroupId) => HistoryStore) | DatabaseUser;
-  /**
-   * Deletes the states of a group's history that have a lower `erasedAt`, or a higher one unless `keepsHigher`.
-   * @internal
-   */
-  eraseHistory?(group: GroupId, erasedAt: Index, keepsHigher: boolean): Promise<unknown>;
   /** Returns the records of all groups, skipping corrupt ones. */
   groups(): Promise<readonly GroupRecord[]>;
   /**

@@ -14,6 +14,8 @@ export interface HistoryRecord {
   readonly at: number;
   /** The index of the last erasure before this state; 0 if there was none. */
   readonly erasedAt: Index;
+  /** With `erasedAt` as the index, the state's `Stamp`. Release 0.9.0 writes records without it. */
+  readonly recoveries?: number | undefined;
   /** The machine version that the group ran. */
   readonly version: number;
   /** The machine version whose shape the state has. */

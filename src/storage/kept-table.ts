@@ -20,8 +20,10 @@ export interface KeptRow {
   readonly id: string;
   /** When the command was proposed, in milliseconds since the Unix epoch. Rows are listed by this, then by `id`. */
   readonly time: number;
-  /** The log index of the refusal, or else the applied index at the review. A later erasure deletes the row. */
+  /** With `recoveries`, the `Stamp` of the failure. A later erasure deletes the row. */
   readonly index?: number | undefined;
+  /** Absent in the rows of releases up to 0.9.0. */
+  readonly recoveries?: number | undefined;
   /** The command with its version, as in the outbox. */
   readonly payload?: Uint8Array | undefined;
   readonly error?: Pick<RaftError, 'code' | 'message' | 'userMessage' | 'outcome'>;

@@ -33,7 +33,7 @@ class TrackedChanges implements Changes {
   readonly #sender: ChangeSender;
   readonly #import: StarterImport;
   readonly #scanForResults: () => void;
-  #reported: RaftError | 'erased' | null = null;
+  #reported: RaftError | null = null;
   #readFailure: { readonly error: unknown } | null = null;
   /** `stale`: a read is in flight, but the table may have changed since it began. */
   #reading: 'idle' | 'busy' | 'stale' = 'idle';
@@ -56,6 +56,7 @@ class TrackedChanges implements Changes {
       const isAnnounced = event.kind === 'broadcast' && event.group === group.id;
       if (isAnnounced || event.kind === 'focus' || event.kind === 'resume') this.#reread();
     }, signal);
+    context.host.erasures.subscribe(() => this.#reread());
     this.#list.changed();
     this.#reread();
   }
@@ -88,19 +89,31 @@ class TrackedChanges implements Changes {
     return list.locked(async () => list.isTaken(id) || list.isOnDisk(id) || list.put([row])).catch(() => false);
   }
 
-  report(reason: RaftError | 'erased' | null): void {
+  report(reason: RaftError | null): void {
     this.#reported = reason;
     this.#context.changed();
   }
 
+  reportErasure(): Promise<void> {
+    // A full disk must not prevent the erasure.
+    return this.#setWorkLost(true).catch(() => undefined);
+  }
+
+  async #setWorkLost(isLost: boolean): Promise<void> {
+    const { host, environment, group } = this.#context;
+    const stored = host.erasures.setWorkLost(isLost);
+    this.#context.changed();
+    await stored;
+    environment.broadcast(group.id);
+  }
+
   counts(): ReturnType<Changes['counts']> {
     const kinds = this.#list.rows.map(kindOf);
-    const isRefusalShown = this.#reported !== null && this.#reported !== 'erased';
     return {
       settling: this.#review.count + this.#import.missing.length + this.#unaccounted + this.#justLeftOtherTabs(),
       waiting: kinds.filter((kind) => kind === 'waiting').length,
       refused: kinds.filter((kind) => kind === 'refused').length,
-      reported: isRefusalShown ? 1 : 0,
+      reported: this.#reported === null ? 0 : 1,
     };
   }
 
@@ -116,13 +129,17 @@ class TrackedChanges implements Changes {
       notices.push({ id: 'kept-unread', kind: 'error', text: texts.error(this.#readFailure.error), actions: [] });
     }
     if (this.#reported !== null) {
-      const text = this.#reported === 'erased' ? texts.erased : texts.error(this.#reported);
+      const text = texts.error(this.#reported);
       notices.push({
         id: 'reported',
         kind: 'error',
         text,
         actions: [context.action(texts.ok, () => this.report(null))],
       });
+    }
+    if (context.host.erasures.isWorkLost) {
+      const dismiss = context.action(texts.ok, () => this.#setWorkLost(false));
+      notices.push({ id: 'erased', kind: 'error', text: texts.erased, actions: [dismiss] });
     }
     return notices;
   }
@@ -148,7 +165,7 @@ class TrackedChanges implements Changes {
     while (this.#reading === 'stale' && !signal.aborted) {
       this.#reading = 'busy';
       try {
-        await this.#list.read();
+        await Promise.all([this.#list.read(), this.#context.host.erasures.refresh()]);
         this.#readFailure = null;
       } catch (error) {
         this.#readFailure = { error };
@@ -162,9 +179,9 @@ class TrackedChanges implements Changes {
     this.#context.changed();
   }
 
+  /** The host deletes the stored ones too, but a row can be in memory, or reach the disk after that. */
   #erased(): readonly KeptRow[] {
-    const erasedAt = this.#context.host.erasedAt();
-    return this.#list.rows.filter(({ index }) => index !== undefined && index < erasedAt);
+    return this.#list.rows.filter((row) => this.#context.host.erasures.covers(row));
   }
 
   #hasWork(): boolean {
@@ -186,8 +203,8 @@ class TrackedChanges implements Changes {
   async #takeSteps(unreviewed: readonly string[]): Promise<boolean> {
     if (blockingError(this.#context) !== null) return false;
     const erased = this.#erased();
-    if (!(await this.#list.take(erased.map(({ id }) => id)))) return false;
-    if (erased.some((row) => kindOf(row) !== 'result')) this.report('erased');
+    if (erased.some((row) => kindOf(row) !== 'result')) await this.reportErasure();
+    if (!(await this.#list.take(erased.map(({ id }) => id))) && this.#erased().length > 0) return false;
     await this.#import.run();
     await this.#review.review(unreviewed);
     await this.#sender.sendDue();

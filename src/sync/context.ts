@@ -2,6 +2,7 @@
 import type { RaftError } from '../errors.ts';
 import type { Group } from '../group/group.ts';
 import type { CopyAuthor } from '../host/copy-reading.ts';
+import type { Erasures } from '../host/erasures.ts';
 import type { FailureSource } from '../host/failure-source.ts';
 import type { GroupId, PersonId } from '../ids.ts';
 import type { KeptTable } from '../storage/kept-table.ts';
@@ -44,6 +45,7 @@ export interface CopyContent extends CopyReplay {
 /** What a tracker needs from the host of its group. */
 export interface SyncHost {
   readonly failures: FailureSource;
+  readonly erasures: Erasures;
   /** Undefined with memory or custom storage. Drafts then stay out of Web Storage too. */
   readonly table: KeptTable | undefined;
   readonly memory: GroupMemory;
@@ -57,8 +59,6 @@ export interface SyncHost {
   isPrimary(): boolean;
   mayRecover(): boolean;
   appliedIndex(): number;
-  /** The index of the last erasure; 0 if there was none. */
-  erasedAt(): number;
   /** Tries a command after the pending ones, without proposing it. `unknown` if the machine has no preview. */
   preview(command: unknown, rules: 'in-force' | 'upgraded'): RaftError | 'applied' | 'unknown';
   /** Whether a replaced log has yet to be compared with the group, after which `listCopies` may have it. */
@@ -129,7 +129,9 @@ export interface Changes extends Part {
   /** Keeps a draft that has lost its field, once for `id`. Resolves like `Sent.stored`. */
   keep(id: string, command: unknown, text: string, error: RaftError): Promise<boolean>;
   /** Shows the one passing notice, until the user closes it or sends another change. */
-  report(reason: RaftError | 'erased'): void;
+  report(reason: RaftError): void;
+  /** Stores the notice that an erasure has deleted unsaved work. Never rejects. */
+  reportErasure(): Promise<void>;
   readonly onPropose: SyncTracker<unknown>['onPropose'];
 }
 

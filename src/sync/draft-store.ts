@@ -7,8 +7,10 @@ import type { SyncContext } from './context.ts';
 import type { DraftText } from './types.ts';
 
 export interface StoredDraft extends DraftText {
-  /** The applied index at the last keystroke. A later erasure deletes the draft. */
+  /** With `recoveries`, the `Stamp` of the last keystroke. A later erasure deletes the draft. */
   readonly index: number;
+  /** Absent in the drafts of releases up to 0.9.0. */
+  readonly recoveries?: number | undefined;
 }
 
 /** The start of a mark that names an account. Without an account, and up to 0.9.0, the mark is empty. */
@@ -26,7 +28,7 @@ export class DraftStore {
     this.#context = context;
     this.#prefix = draftPrefix(context.group.id);
     this.#usesDisk = context.host.table !== undefined;
-    this.#firstIndex = context.host.appliedIndex();
+    this.#firstIndex = context.host.erasures.stamp().index;
     this.#ownMark = context.host.user === undefined ? '' : userMark + context.host.user;
     // The previous user's group may have gone without her drafts: evicted, or deleted by a tab of an earlier release.
     if (this.#usesDisk && this.#isRunning && this.#isOfOtherUser(this.#readMark())) {
@@ -115,14 +117,15 @@ export class DraftStore {
   #readFromDisk(id: string): StoredDraft | undefined {
     try {
       const json = this.#context.environment.localStorage.get(this.keyOf(id));
-      const { field, text, was, index, user } = JSON.parse(json ?? '{}') as Record<string, unknown>;
+      const { field, text, was, index, recoveries, user } = JSON.parse(json ?? '{}') as Record<string, unknown>;
       if (user !== undefined && user !== this.#context.host.user) {
         // The previous user's tab has written this before it saw the change of account.
         if (this.#readMark() === this.#ownMark) this.delete(id);
         return undefined;
       }
       if (typeof field !== 'string' || typeof text !== 'string' || typeof was !== 'string') return undefined;
-      return { id, field, text, was, index: typeof index === 'number' ? index : this.#firstIndex };
+      const draft = { id, field, text, was, index: typeof index === 'number' ? index : this.#firstIndex };
+      return typeof recoveries === 'number' ? { ...draft, recoveries } : draft;
     } catch {
       // Other code has overwritten the item.
       return undefined;

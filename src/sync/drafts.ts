@@ -1,6 +1,7 @@
 /** Implements `SyncTracker.draft`: keeps typed text from the first keystroke until its command is stored. */
 import { validateFunction } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
+import { isBefore, noCutoff, type Stamp } from '../storage/erasure-mark.ts';
 import type { Changes, Drafts, Sent, SyncContext } from './context.ts';
 import { DraftStore, type StoredDraft } from './draft-store.ts';
 import type { PageEvent } from './environment.ts';
@@ -34,12 +35,15 @@ class FieldDrafts implements Drafts {
   readonly #typedHere = new Set<string>();
   readonly #handovers = new Map<string, 'running' | 'failed'>();
   #phase: 'unused' | 'active' | 'suspended' | 'stopped' = 'unused';
-  #erasedAt = 0;
+  /** The cutoff of the last erasure that this tab has applied to the drafts. */
+  #cutoff: Stamp = noCutoff;
 
   constructor(context: SyncContext, changes: Changes) {
     this.#context = context;
     this.#changes = changes;
     this.#store = new DraftStore(context);
+    // This comes before the host deletes the stored drafts, of which this tab gets no `storage` event.
+    context.host.erasures.subscribe(() => this.#eraseCovered());
     if (context.signal.aborted) this.#stop();
     else context.signal.addEventListener('abort', () => this.#stop());
   }
@@ -158,14 +162,14 @@ class FieldDrafts implements Drafts {
     if (shown !== undefined) return shown;
     const { environment, host } = this.#context;
     const was = this.#valueOf(field) ?? '';
-    return { id: environment.randomId(), field, text: was, was, index: host.appliedIndex() };
+    return { id: environment.randomId(), field, text: was, was, ...host.erasures.stamp() };
   }
 
   #type(field: string, text: unknown): void {
     if (typeof text !== 'string') throw new RaftError('INVALID_ARGUMENT', 'the text of a draft must be a string');
     const { environment, host } = this.#context;
     const { id, was } = this.#currentOf(field);
-    const draft = { id, field, text, was, index: host.appliedIndex() };
+    const draft = { id, field, text, was, ...host.erasures.stamp() };
     if (this.#phase === 'active' && !this.#locks.has(id)) {
       this.#locks.set(id, environment.lock(this.#store.keyOf(id), closingMs));
     }
@@ -260,18 +264,22 @@ class FieldDrafts implements Drafts {
   }
 
   #applyErasure(): void {
-    const erasedAt = this.#context.host.erasedAt();
-    if (erasedAt === this.#erasedAt) return;
-    this.#erasedAt = erasedAt;
+    if (isBefore(this.#cutoff, this.#context.host.erasures.cutoff)) this.#eraseCovered();
+  }
+
+  #eraseCovered(): void {
+    if (this.#phase === 'stopped') return;
+    const { erasures } = this.#context.host;
+    this.#cutoff = erasures.cutoff;
     const drafts = this.#store.ids().flatMap((id) => this.#store.read(id) ?? []);
-    const earlier = drafts.filter(({ index }) => index < erasedAt);
-    if (earlier.some(({ id }) => !this.#typedHere.has(id))) this.#changes.report('erased');
+    const earlier = drafts.filter((draft) => erasures.covers(draft));
+    if (earlier.some(({ id }) => !this.#typedHere.has(id))) void this.#changes.reportErasure();
     for (const draft of earlier) this.#erase(draft);
   }
 
   /** Deletes a draft from the disk, but takes no text away from a user who is typing it. */
   #erase(draft: StoredDraft): void {
-    if (this.#typedHere.has(draft.id)) this.#store.moveToMemory({ ...draft, index: this.#context.host.appliedIndex() });
+    if (this.#typedHere.has(draft.id)) this.#store.moveToMemory({ ...draft, ...this.#context.host.erasures.stamp() });
     else this.#discard(draft);
   }
 

@@ -2,6 +2,7 @@
 import type { TextStorage } from '../browser/kept-text.ts';
 import type { Clock } from '../clock.ts';
 import type { GroupId, HostId, PersonId } from '../ids.ts';
+import type { ItemStamp } from '../storage/erasure-mark.ts';
 import type { KeptRow } from '../storage/kept-table.ts';
 import type { DraftText } from './types.ts';
 
@@ -28,8 +29,8 @@ export interface EditedFields {
 export interface GroupMemory {
   readonly rows: Map<string, KeptRow>;
   readonly taken: Set<string>;
-  /** By id. `index` is the applied index at the last keystroke. */
-  readonly drafts: Map<string, DraftText & { readonly index: number }>;
+  /** By id, with the stamp of the last keystroke. */
+  readonly drafts: Map<string, DraftText & ItemStamp & { readonly index: number }>;
   /** Called once after `erase` has emptied this memory. */
   readonly onErased: Set<() => void>;
 }

@@ -10,7 +10,16 @@ import type { ProposalHandle } from '../member/commands/proposal.ts';
 import type { KeptRow } from '../storage/kept-table.ts';
 import type { SyncContext } from './context.ts';
 import type { KeptList } from './kept-list.ts';
-import { asFailed, commandOf, describeRow, errorOf, needsUpgrade, ownRules, waitingReview } from './kept-rows.ts';
+import {
+  asFailed,
+  commandOf,
+  describeRow,
+  errorOf,
+  needsUpgrade,
+  ownRules,
+  stamped,
+  waitingReview,
+} from './kept-rows.ts';
 
 /** How long a row is left to the tab whose command has failed. Only that tab has the original error. */
 const ownTabFirstMs = 1000;
@@ -154,8 +163,7 @@ export class FailureReview {
     const readable = mayWait ? commandOf(context, row) : null;
     const waits = readable !== null && needsUpgrade(context, readable.command, error, own?.wasBehind ?? true);
     if (!waits) return asFailed(context, row, error);
-    const index = row.index ?? context.host.appliedIndex();
-    return { ...row, index, review: waitingReview(context, describeRow(context, row)) };
+    return { ...stamped(context, row), review: waitingReview(context, describeRow(context, row)) };
   }
 
   /**

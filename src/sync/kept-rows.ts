@@ -73,7 +73,12 @@ export function describeRow(context: SyncContext, row: KeptRow): string | undefi
 
 /** Returns a row without a command, dated now. */
 export function newRow({ environment, host }: SyncContext, id: string, review: KeptReview): KeptRow {
-  return { id, time: environment.clock.wallTime(), index: host.appliedIndex(), review };
+  return { id, time: environment.clock.wallTime(), ...host.erasures.stamp(), review };
+}
+
+/** Returns a row with a stamp. Releases up to 0.9.0 have left the index of some rows to their review. */
+export function stamped({ host }: SyncContext, row: KeptRow): KeptRow {
+  return row.index === undefined ? { ...row, ...host.erasures.stamp() } : row;
 }
 
 export function ownRules({ group }: SyncContext): string | number {
@@ -124,6 +129,5 @@ export function asFailed(context: SyncContext, row: KeptRow, error: RaftError): 
     if (context.guarded(() => context.options.onError?.(error, readable.command)) === false) return null;
     if (isInState(context, readable.command, text)) return null;
   }
-  const index = row.index ?? context.host.appliedIndex();
-  return { ...row, index, error: storedError(error), review: { fate: 'failed', text } };
+  return { ...stamped(context, row), error: storedError(error), review: { fate: 'failed', text } };
 }

@@ -47,6 +47,7 @@ export class LostWork implements Part {
       const isAnnounced = event.kind === 'broadcast' && event.group === group.id;
       if (isAnnounced || event.kind === 'focus' || event.kind === 'resume') this.#load();
     }, signal);
+    context.host.erasures.subscribe(() => this.#load());
     signal.addEventListener('abort', () => this.#cancelRetry?.());
   }
 

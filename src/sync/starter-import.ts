@@ -94,7 +94,7 @@ export class StarterImport {
   #rowOf(key: string, item: Item, position: number): KeptRow {
     const { text, reason, version, command } = item;
     const time = Number(keyPattern.exec(key)?.[1] ?? 0) + position;
-    const row = { id: idOf(key, item), time, index: this.#context.host.appliedIndex() };
+    const row = { id: idOf(key, item), time, ...this.#context.host.erasures.stamp() };
     if (typeof version === 'string' || typeof version === 'number') {
       return { ...row, payload: payloadOf(this.#context, command), review: { fate: 'waiting', text, awaits: version } };
     }

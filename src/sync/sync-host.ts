@@ -33,6 +33,7 @@ export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHo
   const { database } = local.platform;
   return {
     failures: failureSourceOf(local),
+    erasures: local.erasures,
     table: keptTableOf(database),
     memory: environment.memory.of(database.host, group.id, local.record.account),
     user: local.record.account,
@@ -42,7 +43,6 @@ export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHo
     isPrimary: () => local.replicas.isPrimary(),
     mayRecover: () => mayRecover(local),
     appliedIndex: () => replica().member.appliedIndex,
-    erasedAt: () => replica().member.components.machine.erasedAt,
     preview: (command, rules) => previewCommand(group, command, rules),
     awaitsComparison: () => awaitsComparison(local),
     readCopy: (id) => readCopy(local, id),

@@ -45,6 +45,12 @@ const keys: Required<GroupKeys> = {
 const full: Required<Omit<GroupRecord, 'keepsFailures'>> = {
   ...record(group),
   spareStores: [otherGroup],
+  erasure: {
+    seen: { recoveries: 2, indexes: [30, 11], users: ['erased:hash'] },
+    cutoff: { recoveries: 1, index: 20 },
+    spared: [otherGroup],
+  },
+  hasErasedWork: true,
   account: 'auth0|zoë' as PersonId,
   staleLog: { member: record(group).member, recoveries: 1 },
   yielded: { member: record(group).member, generation: [{ id: otherGroup, index: 24, term: 25 }] },

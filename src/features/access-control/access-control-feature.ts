@@ -11,6 +11,7 @@ import type { DecodedInvite } from '../../identity/invite.ts';
 import type { HostId, PersonId } from '../../ids.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import type { AdmissionDenial, GroupEntry, RefusalNotice } from '../../transport/transport.ts';
+import { ErasureWatch } from './erasure/erasure-watch.ts';
 import { GroupUsers } from './group-users.ts';
 import { readOnlyLinkKeys } from './keys/invite-key.ts';
 import { firstInvites } from './invite-links.ts';
@@ -61,6 +62,8 @@ export class AccessControlFeature implements GroupFeature {
   readonly leftOut: LeftOutWatch;
   readonly copyVerifier: CopyAccess;
   readonly #context: FeatureContext;
+  /** Null on a log-only member, which stores only its log, and in a copy, which no erasure reaches. */
+  readonly erasureWatch: ErasureWatch | null;
   readonly #unusedInvites: UnusedInviteWatch;
 
   /** @param generation returns the generation of the group that this tab currently belongs to */
@@ -70,6 +73,7 @@ export class AccessControlFeature implements GroupFeature {
     this.#context = context;
     this.leftOut = new LeftOutWatch(context);
     this.copyVerifier = new CopyAccess(context, keys.browser);
+    this.erasureWatch = hasMay && record.origin === undefined ? new ErasureWatch(context) : null;
     this.#unusedInvites = new UnusedInviteWatch(context);
     this.access = new AccessControl({
       record,

@@ -36,14 +36,9 @@ export class DeletionGuard {
     return this.#context.replicas.visible.member.components.machine.erasedAt;
   }
 
-  /** Returns whether a state precedes an erasure. A halted page may not have reached the one before a kept state. */
-  isErased({ erasedAt }: HistoryRecord): boolean {
-    return erasedAt < this.#erasedAt;
-  }
-
-  /** Returns whether this tab has applied no erasure since it saw a state. */
-  isSinceErasure({ erasedAt }: SeenState): boolean {
-    return erasedAt === this.#erasedAt;
+  /** Returns whether a state precedes an erasure that this tab knows. */
+  isErased({ recoveries, erasedAt }: Pick<HistoryRecord, 'recoveries' | 'erasedAt'>): boolean {
+    return this.#context.erasures.covers({ recoveries, index: erasedAt });
   }
 
   /** Returns whether the group has been deleted since this tab first read a head. A later history is not its own. */
@@ -54,9 +49,11 @@ export class DeletionGuard {
 
   /** Returns whether a state must not be stored, or must be removed again. Call it before and after the write. */
   async isDeleted(state: SeenState, head: HistoryHead | null): Promise<boolean> {
-    if (this.isGone(head) || !this.isSinceErasure(state)) return true;
+    if (this.isGone(head)) return true;
     const stored = await this.#storedRecord();
     if (stored === null) return true;
+    if (stored.erasure !== undefined) this.#context.erasures.advanceTo(stored.erasure.cutoff);
+    if (this.isErased(state)) return true;
     const { account = stored.account } = this.#context.record;
     return account !== stored.account || this.#isCleared(state, head, stored);
   }
@@ -84,8 +81,10 @@ export class DeletionGuard {
     const { record, replicas } = this.#context;
     // Only a group with access control has erasures.
     if (record.keys === undefined) return false;
-    if (records.length > 0 && records.every(({ erasedAt }) => erasedAt === this.#erasedAt)) return false;
     const { visible } = replicas;
+    const own = this.#positions.recoveriesOf(visible);
+    const ofGeneration = records.filter(({ recoveries = own }) => recoveries >= own);
+    if (ofGeneration.length > 0 && ofGeneration.every(({ erasedAt }) => erasedAt === this.#erasedAt)) return false;
     const goal = this.#awaited.get(visible) ?? (await this.#positionOfStore((await this.#storedRecord()) ?? record));
     const isBehind = !hasReached(this.#positions.of(visible), goal);
     if (isBehind) this.#awaited.set(visible, goal);

@@ -171,9 +171,7 @@ export class HistoryWriter {
       const stored = await this.#store.list();
       const records = this.#unexpired(stored);
       if (this.#inherited === undefined) this.#inherited = records.at(-1) ?? null;
-      // A secondary tab may lag behind a recovery, and then misjudge which states precede an erasure.
-      const isPrimary = this.#context.replicas.isPrimary();
-      const remove = stored.filter((record) => (isPrimary ? !records.includes(record) : isExpired(record, this.#now)));
+      const remove = stored.filter((record) => !records.includes(record));
       // A transaction that only deletes also succeeds on a full disk.
       if (remove.length > 0) await this.#store.write({ remove, put: [] }, this.#isOpen);
       // A tab of 0.9.0 ignores the head, so it can write at the same time as another tab.
@@ -227,7 +225,7 @@ export class HistoryWriter {
 
     pending.encoded ??= await encodeState(state.instance.snapshot(), this.#store);
     const { checksum, bytes } = pending.encoded;
-    const { at, erasedAt, version, form, position } = state;
+    const { at, erasedAt, recoveries, version, form, position } = state;
     const twin = findByContent(records, place, { checksum, version }, this.#openedAt);
     if (twin === undefined) pending.data ??= await compressState(pending.encoded, this.#store);
     // That took a while, so the history is read again.
@@ -239,7 +237,7 @@ export class HistoryWriter {
       return this.#commit(head, { remove: [], put }, state, twin.at);
     }
     const sizes = { bytes: state.bytes || bytes, storedBytes: data?.length ?? 0 };
-    const inserted = insert(records, place, { at, erasedAt, version, form, position, checksum, ...sizes });
+    const inserted = insert(records, place, { at, erasedAt, recoveries, version, form, position, checksum, ...sizes });
     if (inserted === null) return 'done';
     const kept = thin(inserted.records);
     const progress = await this.#commit(head, changeBetween(records, kept, data), state, inserted.at);
@@ -278,7 +276,7 @@ export class HistoryWriter {
 
   /** Writes the change that stores `state` under `at`, and ends the claim. */
   async #commit(head: HistoryHead | null, change: RecordChange, state: SeenState, at: number): Promise<Progress> {
-    const mayWrite = (): boolean => this.#isOpen() && this.#guard.isSinceErasure(state);
+    const mayWrite = (): boolean => this.#isOpen() && !this.#guard.isErased(state);
     if (!(await this.#write(head, change, { claim: undefined }, mayWrite))) return 'again';
     this.#matched = { state, at };
     // An earlier release deletes without writing a head, so the write has succeeded even if that came first.

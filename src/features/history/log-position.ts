@@ -17,6 +17,7 @@ export const hasReached = (position: LogPosition, goal: LogPosition): boolean =>
 export class LogPositions {
   readonly #currentGeneration: () => Generation;
   readonly #generations = new WeakMap<AnyReplica, string>();
+  readonly #recoveries = new WeakMap<AnyReplica, number>();
 
   constructor(currentGeneration: () => Generation) {
     this.#currentGeneration = currentGeneration;
@@ -24,7 +25,15 @@ export class LogPositions {
 
   /** Call this before the replica applies an entry. */
   add(replica: AnyReplica): void {
-    if (!replica.member.isEmpty) this.#generations.set(replica, generationIdOf(replica.record));
+    if (replica.member.isEmpty) return;
+    const { isCopy, staleLog, generation = [] } = replica.record;
+    this.#generations.set(replica, generationIdOf(replica.record));
+    this.#recoveries.set(replica, isCopy === true && staleLog ? staleLog.recoveries : generation.length);
+  }
+
+  /** Returns the length of the generation in which a replica's log was written. */
+  recoveriesOf(replica: AnyReplica): number {
+    return this.#recoveries.get(replica) ?? this.#currentGeneration().length;
   }
 
   of(replica: AnyReplica, index: Index = replica.member.appliedIndex): LogPosition {

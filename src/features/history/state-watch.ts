@@ -14,7 +14,10 @@ import type { LogPositions } from './log-position.ts';
 import { isLargeLoss } from './thinning.ts';
 
 /** A committed state in memory. Its `bytes` are 0 if an earlier copy of Flotilla has defined the machine. */
-export interface SeenState extends Pick<HistoryRecord, 'at' | 'erasedAt' | 'version' | 'form' | 'bytes'> {
+export interface SeenState extends Pick<
+  HistoryRecord,
+  'at' | 'erasedAt' | 'recoveries' | 'version' | 'form' | 'bytes'
+> {
   readonly instance: Pick<MachineInstance<unknown, unknown>, 'snapshot'>;
   /** Whether an in-memory replica saw it, which may have lagged behind the primary tab. */
   readonly isSecondary: boolean;
@@ -127,9 +130,11 @@ export class StateWatch {
     const at = Math.floor(this.#clock.wallTime());
     const { isSecondary } = this.#replica;
     const position = this.#positions.of(this.#replica, index);
+    const recoveries = this.#positions.recoveriesOf(this.#replica);
     const state: SeenState = {
       at,
       erasedAt,
+      recoveries,
       version,
       form,
       bytes,

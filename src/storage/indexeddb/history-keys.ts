@@ -8,12 +8,12 @@ import type { GroupId } from '../../ids.ts';
 export const recordKind = 'history-record';
 export const dataKind = 'history';
 
-/** Returns the keys of one kind whose `erasedAt` is in [`from`, `to`). */
-export const historyRange = (group: GroupId, kind: string, from = 0, to?: number): IDBKeyRange =>
-  IDBKeyRange.bound([group, kind, from], [group, kind, to ?? Infinity]);
+/** Returns the keys of one kind. */
+export const historyRange = (group: GroupId, kind: string): IDBKeyRange =>
+  IDBKeyRange.bound([group, kind, 0], [group, kind, Infinity]);
 
-/** Issues the requests that delete the states whose `erasedAt` is in [`from`, `to`). */
-export function deleteHistory(transaction: IDBTransaction, group: GroupId, from?: number, to?: number): void {
+/** Issues the requests that delete all states. */
+export function deleteHistory(transaction: IDBTransaction, group: GroupId): void {
   const chunks = transaction.objectStore('chunks');
-  for (const kind of [recordKind, dataKind]) chunks.delete(historyRange(group, kind, from, to));
+  for (const kind of [recordKind, dataKind]) chunks.delete(historyRange(group, kind));
 }

@@ -7,14 +7,13 @@
  * record is stored under its own key.
  */
 import { unwrap } from 'idb';
-import type { Index, PersistentState } from '../../core/types.ts';
+import type { PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { type HostIdentity, type HostKeys } from '../../identity/host-keys.ts';
 import { type GroupId, type HostId, isGroupId, isMemberId } from '../../ids.ts';
 import type { GroupChange, GroupRecord } from '../database.ts';
 import { mergeBatches } from '../merged-batches.ts';
 import { orderedTables, singleTables } from '../record-tables.ts';
-import { deleteHistory } from './history-keys.ts';
 import {
   IndexedDbConnection,
   isDuplicateKey,
@@ -243,16 +242,6 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
       writeAtOnce(database, ['chunks'], (transaction) =>
         transaction.objectStore('chunks').delete(keptRange(group, 'kept')),
       ),
-    );
-  }
-
-  /** @internal */
-  eraseHistory(group: GroupId, erasedAt: Index, keepsHigher: boolean): Promise<unknown> {
-    return this.#connection.use('writing to the storage', (database) =>
-      writeAtOnce(database, ['chunks'], (transaction) => {
-        deleteHistory(transaction, group, 0, erasedAt);
-        if (!keepsHigher) deleteHistory(transaction, group, erasedAt + 1);
-      }),
     );
   }
 

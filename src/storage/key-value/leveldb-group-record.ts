@@ -9,6 +9,7 @@ import { incarnationFields, readIncarnations } from '../../identity/cloned-store
 import { noticeFields, readNotices } from '../../identity/sign-out-notice.ts';
 import { isGroupId, isMemberId, type PersonId } from '../../ids.ts';
 import type { GroupRecord, Sighting } from '../database.ts';
+import { erasureMarkFields, readErasureMark } from '../erasure-mark.ts';
 import { groupTimesFields, readGroupTimes } from '../group-times.ts';
 import { digestFields, encodeRecord, readDigest } from '../record-format.ts';
 import { isAuthorship, readRetainedLog, type ReplacedMember, retainedLogFields } from '../retained-log.ts';
@@ -60,6 +61,8 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   fields.push(record.spareStores ?? null);
   const { replaced, decided = null } = record;
   fields.push(replaced === undefined ? null : replacedFields(replaced), decided);
+  fields.push(record.erasure === undefined ? null : erasureMarkFields(record.erasure));
+  fields.push(record.hasErasedWork === true ? true : null);
   while (fields.at(-1) === null) fields.pop();
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
@@ -126,6 +129,8 @@ export function readGroup(fields: FieldReader): GroupRecord {
   const spareStores = isAbsent() ? undefined : fields.list((list) => list.text(isGroupId));
   const replaced = isAbsent() ? undefined : fields.record(readReplaced);
   const decided = isAbsent() ? undefined : fields.list((list) => list.text(isAuthorship));
+  const erasure = isAbsent() ? undefined : fields.record(readErasureMark);
+  const hasErasedWork = !isAbsent() && fields.boolean();
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const kept = keptIndexes[place];
@@ -168,6 +173,8 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(spareStores && { spareStores }),
     ...(replaced && { replaced }),
     ...(decided && { decided }),
+    ...(erasure && { erasure }),
+    ...(hasErasedWork && { hasErasedWork }),
   };
 }
 

@@ -49,13 +49,6 @@ export class VirtualDatabase extends MemoryDatabase {
     });
   };
 
-  eraseHistory(group: GroupId, erasedAt: number, keepsHigher: boolean): Promise<void> {
-    this.#histories.get(group)?.states.forEach(({ record }, at, states) => {
-      if (record.erasedAt < erasedAt || (record.erasedAt > erasedAt && !keepsHigher)) states.delete(at);
-    });
-    return Promise.resolve();
-  }
-
   /** Whether writes of entries fail for lack of space. */
   set isFull(isFull: boolean) {
     this.#faults.refusals = isFull ? Number.POSITIVE_INFINITY : 0;

@@ -59,6 +59,7 @@ export interface AccountRecord {
 const tableVersion = 1;
 /** The maximum nesting depth of the encoded table, which contains lists of records. */
 const maxDepth = 4;
+const erasedPrefix = 'erased:';
 
 export class AccessRecords {
   readonly rules: AccessRules;
@@ -138,7 +139,13 @@ export class AccessRecords {
 
   /** Returns the id under which an erased user's removal is stored. The key differs for each name of a server. */
   hashedId(id: PersonId): PersonId {
-    return `erased:${keyedHash(this.backend ?? '', id)}` as PersonId;
+    return `${erasedPrefix}${keyedHash(this.backend ?? '', id)}` as PersonId;
+  }
+
+  /** The hashed ids of all accounts that were ever erased. Nobody has signed in with such an id. */
+  get erasedUsers(): readonly PersonId[] {
+    const unused = [...this.accounts].filter(([, { authorizedRole }]) => authorizedRole === null);
+    return unused.map(([id]) => id).filter((id) => id.startsWith(erasedPrefix));
   }
 
   /** Returns the hashed id of an account that was erased and not readmitted, and any other id unchanged. */
