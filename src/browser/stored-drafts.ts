@@ -1,4 +1,4 @@
-/** Lists a group's drafts in `localStorage` for an erasure, which must also reach them in a page without `trackSync`. */
+/** Lists a group's drafts in `localStorage` for an erasure, which must reach them also without `trackSync`. */
 import type { Platform, StoredDraftItem } from '../host/platform.ts';
 import type { ItemStamp } from '../storage/erasure-mark.ts';
 import { draftPrefix, markKeyOf, type TextStorage } from './kept-text.ts';

@@ -1,4 +1,4 @@
-/** The worker thread of `erasures.long.test.ts`. It posts the titles of its scenarios, and plays those that it is sent. */
+/** The worker thread of `erasures.long.test.ts`. It posts its scenarios' titles, and plays those that it is sent. */
 import assert from 'node:assert/strict';
 import { parentPort } from 'node:worker_threads';
 import { type ErasureWorld, list, play } from './erasure-world.ts';

@@ -1,7 +1,7 @@
 /**
- * Notices an erasure that this host has yet to carry out, stores its cutoff, and deletes what precedes that (P45). Every
- * tab does so, because the primary tab may run an earlier release. The deletion is repeated at each opening, and until
- * it is complete, so it needs no record of its progress.
+ * Notices an erasure that this host has yet to carry out, stores its cutoff, and deletes what precedes that (P45).
+ * Every tab does so, because the primary tab may run an earlier release. The deletion is repeated at each opening, and
+ * until it is complete, so it needs no record of its progress.
  */
 import type { Index } from '../../../core/types.ts';
 import { isOfLastGeneration } from '../../../host/erasures.ts';
