@@ -46,7 +46,8 @@ export interface CopyVerifier {
 
 /** @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT */
 export async function readCopyLog(database: Database, copy: GroupRecord): Promise<CopyLog> {
-  if (database.wholeLog) return withSnapshot(await database.wholeLog(storeOf(copy)));
+  const whole = await database.wholeLog?.(storeOf(copy));
+  if (whole) return withSnapshot(whole);
   const storage = database.storage(storeOf(copy));
   try {
     const state = await loadFrom(storage);

@@ -22,7 +22,7 @@ export interface LostEntries {
 
 /** What a retained log inherits from the member that it was taken from. */
 export interface ReplacedMember {
-  /** The user for whom the member was opened. Earlier releases would open a copy with `GroupRecord.account` for anybody. */
+  /** The member's user. Earlier releases would open a copy that has `GroupRecord.account` for anybody. */
   readonly account?: PersonId;
   /** The digest of a state that the member had. It is not in the copy's store, where a replay would replace it. */
   readonly digest?: StoredDigest;
