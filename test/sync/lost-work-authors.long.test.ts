@@ -59,6 +59,8 @@ async function dropped(machine = withRoles, prepare?: (creator: User, cy: User, 
   const visit = async (given: Options = {}, code = machine): Promise<TrackedView> => {
     const view = new TrackedView(tabs, await creator.open(code), given, pages);
     await view.shows('Discard');
+    await tabs.until(() => !creator.group.status().problem, 'the link to Ann', 50);
+    await tabs.pass(100);
     return view;
   };
   const copies = async (): Promise<GroupRecord[]> => {
@@ -181,4 +183,13 @@ test("signatures that do not verify are reported, and their commands are not tak
   const view = await visit({ lostChanges });
   expect(view.text).toMatch(/by an unknown user.*reads differently/);
   expect(view.buttons).toEqual([addAsMine, 'Discard']);
+});
+
+test('an owner who recovers from a store that a recovery has outdated keeps its commands', async () => {
+  const { tabs, creator, ann } = await dropped();
+  ann.leave();
+  await creator.continueAlone();
+  await creator.open();
+  await tabs.pass(1000);
+  expect(creator.group.state).toEqual(['shared', 'last', 'mine', 'hers', 'creator']);
 });

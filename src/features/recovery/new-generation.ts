@@ -69,7 +69,9 @@ export async function forceNewGeneration(
     const { state, read } = backup ?? { state: stored };
     const { index, term } = state.entries.at(-1) ?? state.start;
     const only = { ...bootstrapConfiguration([member]), banned: backup?.banned ?? configurationIn(stored).banned };
-    let next = backup ? recoveriesBefore({ index, term }, backup.follows ?? generation, backup.generation) : generation;
+    // A stale store lacks the later recoveries, as a backup does.
+    const ofLog = backup?.generation ?? generationOfLog(latest);
+    let next = recoveriesBefore({ index, term }, backup?.follows ?? generation, ofLog);
     const added: Entry[] = [];
     for (const step of backup?.steps ?? [{ id: newGroupId(random) }]) {
       const recovery = { id: step.id, index: index + added.length, term };
@@ -146,8 +148,8 @@ export async function replaceClonedMember(
     const retention = inspectLog(state.entries);
     if (retention === null) return;
     const { lost } = retention;
-    const isLateDigest = durability === 'memory';
-    const digest = isLateDigest ? retention.digestState?.() : digestSlot?.digest;
+    const isLateDigest = durability === 'memory' || digestSlot === undefined;
+    const digest = isLateDigest ? retention.digestState?.() : digestSlot.digest;
     const group = newGroupId(random);
     const member = newMemberId(database.host, random);
     const { machine, name, account } = record;
