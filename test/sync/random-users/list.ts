@@ -1,0 +1,33 @@
+/** The state machine of the random test. It accepts a text twice, so that a duplicate shows. */
+import type { Group } from '../../../src/group/group.ts';
+import type { MachineDefinition } from '../../../src/machine/machine.ts';
+import { defineMachine } from '../../../src/machine/reducer.ts';
+
+export interface ListState {
+  readonly isOpen: boolean;
+  readonly items: readonly { readonly text: string; readonly by: string }[];
+}
+
+/** Pages add texts. The backend sends the other commands, which contain no text. */
+export type ListCommand =
+  | { readonly op: 'add'; readonly text: string }
+  | { readonly op: 'open' | 'close' }
+  | { readonly op: 'purge'; readonly user: string };
+
+export type ListGroup = Group<ListState, ListCommand, null>;
+
+export const textsOf = ({ items }: ListState): string[] => items.map(({ text }) => text);
+
+function next(state: ListState, command: ListCommand, by: string): ListState {
+  if (command.op === 'purge') return { ...state, items: state.items.filter((item) => item.by !== command.user) };
+  if (command.op !== 'add') return { ...state, isOpen: command.op === 'open' };
+  if (!state.isOpen) throw new Error('The list is closed.');
+  return { ...state, items: [...state.items, { text: command.text, by }] };
+}
+
+export const list: MachineDefinition<ListState, ListCommand, null> = defineMachine<ListState, ListCommand, null>({
+  name: 'list',
+  may: 'editor',
+  initial: { isOpen: true, items: [] },
+  apply: (state, command, { author }) => ({ state: next(state, command, author.id), result: null }),
+});
