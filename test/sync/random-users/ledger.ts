@@ -1,0 +1,115 @@
+/** What the random test knows of each text that a user has written, and the faults that it has found. */
+import assert from 'node:assert/strict';
+import type { Scheduler } from '../../../toolkit/world/scheduler.ts';
+import type { Tab } from './tab.ts';
+
+export type FaultKind =
+  | 'remains after an erasure in a browser'
+  | 'remains after an erasure on the server'
+  | 'remains after a sign-out'
+  | 'remains after forgetting'
+  | 'remains after a change of user'
+  | 'remains after discarding the copies'
+  | 'remains after a deletion on the server'
+  | 'deleted without a promise'
+  | 'erased without a notice'
+  | 'never offered'
+  | 'copy called empty'
+  | 'copy unreadable'
+  | 'falsely saved'
+  | 'shown to another user'
+  | 'sent as another user'
+  | 'applied twice'
+  | 'missing in the history'
+  | 'stuck'
+  | 'error';
+
+export interface Fault {
+  readonly kind: FaultKind;
+  readonly detail: string;
+}
+
+export interface Written {
+  /** Unique, and no part of another text. */
+  readonly text: string;
+  readonly user: string;
+  readonly tab: Tab;
+  readonly at: number;
+  /** The users who have knowingly sent it. */
+  readonly senders: Set<string>;
+  /** Where its browser last had it. In `sending`, it can still reach the group without a further click. */
+  place: 'draft' | 'sending' | 'kept' | 'applied';
+  /** Whether it has reached a disk. A crash may lose only the others. */
+  isDurable: boolean;
+  /** Whether a user has sent it again although it may have been saved. */
+  mayRepeat: boolean;
+  /** Why its browser need not keep it any longer. */
+  released: string | null;
+}
+
+export interface Erasure {
+  readonly startedAt: number;
+  readonly endedAt: number;
+  /** What no member may store once it has caught up. A text leaves this set if a user sends it again. */
+  readonly texts: Set<string>;
+  /** Whether a rollback has restored an earlier backup. */
+  isUndone: boolean;
+}
+
+export class Ledger {
+  readonly story: string[] = [];
+  readonly counts: Record<string, number> = {};
+  readonly faults: Fault[] = [];
+  readonly erasures: Erasure[] = [];
+  readonly erasedUsers: Set<string> = new Set();
+  readonly #written = new Map<string, Written>();
+  readonly #scheduler: Scheduler;
+
+  constructor(scheduler: Scheduler) {
+    this.#scheduler = scheduler;
+  }
+
+  get all(): Written[] {
+    return [...this.#written.values()];
+  }
+
+  get texts(): string[] {
+    return [...this.#written.keys()];
+  }
+
+  add(tab: Tab, place: 'draft' | 'sending'): Written {
+    const text = `<text ${this.#written.size + 1}>`;
+    const user = tab.user ?? assert.fail('the tab has no user');
+    const rest = { senders: new Set([user]), isDurable: false, mayRepeat: false, released: null };
+    const written = { text, user, tab, place, at: this.#scheduler.now, ...rest };
+    this.#written.set(text, written);
+    return written;
+  }
+
+  /** Returns the text that a label or a quote contains. */
+  find(words: string | undefined): Written | undefined {
+    return this.#written.get(/<text \d+>/.exec(words ?? '')?.[0] ?? '');
+  }
+
+  /** Notes that a user sends a text which was a draft, a kept change or a lost one. */
+  sendAgain(written: Written, tab: Tab): void {
+    written.place = 'sending';
+    if (tab.profile !== written.tab.profile) written.released ??= 'another browser has added it';
+    for (const { texts } of this.erasures) texts.delete(written.text);
+  }
+
+  tell(line: string): void {
+    this.story.push(`${(this.#scheduler.now / 1000).toFixed(3)} ${line}`);
+  }
+
+  count(what: string): void {
+    this.counts[what] = (this.counts[what] ?? 0) + 1;
+  }
+
+  /** Records the first fault of each kind. The run continues, so that one seed can show several. */
+  fail(kind: FaultKind, detail: string): void {
+    if (this.faults.some((fault) => fault.kind === kind)) return;
+    this.faults.push({ kind, detail });
+    this.tell(`FAULT ${kind}: ${detail}`);
+  }
+}

@@ -1,0 +1,165 @@
+/** One page of the application. It reports to the ledger what it stores and shows. */
+import type { SyncNotice, SyncOptions, SyncStatus, SyncTracker } from '../../../src/sync/types.ts';
+import { SimProcess } from '../../../toolkit/world/scheduler.ts';
+import type { BrowserProfile, StoredItems } from './browser-profile.ts';
+import type { Written } from './ledger.ts';
+import { type ListCommand, type ListGroup, type ListState, textsOf } from './list.ts';
+import type { PageScript } from './page-bundle.ts';
+import { PageWindow } from './page-window.ts';
+import type { World } from './world.ts';
+
+/** Replaces the sentences that the checks must recognize. */
+export const markers = {
+  erased: '(erased)',
+  unsure: '(unsure)',
+  lostInPart: '(incomplete copy)',
+  lostDiffers: '(incomplete copy), which replays differently',
+  lostUnchecked: '(incomplete copy), which is not checked',
+  lostNothing: '(empty copy)',
+  lostUnreadable: '(unreadable copy)',
+} as const;
+
+export interface OpenList {
+  readonly group: ListGroup;
+  readonly sync: SyncTracker<ListCommand, null>;
+}
+
+export const wordsOf = ({ quote, text, choices = [], actions }: SyncNotice): string =>
+  [quote, text, ...choices.flatMap(({ label, doubt }) => [label, doubt]), ...actions.map(({ label }) => `[${label}]`)]
+    .filter(Boolean)
+    .join(' ');
+
+export class Tab {
+  readonly name: string;
+  readonly profile: BrowserProfile;
+  readonly window: PageWindow;
+  readonly hasHistory: boolean;
+  /** The latest opening that has succeeded. A stopped group keeps its page. */
+  list: OpenList | null = null;
+  user: string | null = null;
+  isOpening = false;
+  endedAt: number = Number.POSITIVE_INFINITY;
+  /** When it last showed that an erasure has deleted unsaved work. */
+  toldOfErasureAt = -1;
+  readonly #world: World;
+  #script: PageScript | undefined;
+  #shown = '';
+
+  constructor(world: World, name: string, profile: BrowserProfile, hasHistory: boolean, session: StoredItems) {
+    const process = new SimProcess(world.scheduler, profile.computer);
+    this.#world = world;
+    this.name = name;
+    this.profile = profile;
+    this.hasHistory = hasHistory;
+    this.window = new PageWindow(profile, world.site.server, process, session);
+    process.atExit(() => (this.endedAt = world.scheduler.now));
+  }
+
+  get isAlive(): boolean {
+    return this.window.process.isAlive;
+  }
+
+  get isRunning(): boolean {
+    return this.list?.group.status().phase === 'running';
+  }
+
+  get status(): Pick<SyncStatus, 'state' | 'notices'> {
+    return this.list?.sync.getSnapshot() ?? { state: 'blocked', notices: [] };
+  }
+
+  /** Runs `action` in an event of the page. Never settles if the page ends first. */
+  run<Result>(action: (script: PageScript) => Result | Promise<Result>): Promise<Result> {
+    const call = async (): Promise<Result> => action((this.#script ??= this.#world.page.load(this.window.globals())));
+    return new Promise((resolve) => this.window.process.later(() => resolve(call())));
+  }
+
+  /** Starts to open the list, unless it is being opened. */
+  open(): void {
+    if (this.isOpening) return;
+    const { ledger, site, settings } = this.#world;
+    const options = { ...settings.opening, server: site.address, token: () => this.profile.user, outbox: true };
+    this.isOpening = true;
+    void this.run(async ({ list, openRoom, trackSync }) => {
+      const group = await openRoom({ ...options, machine: list, history: this.hasHistory }).catch((error: unknown) =>
+        ledger.tell(`${this.name} cannot open the list: ${String(error)}`),
+      );
+      this.isOpening = false;
+      if (group && this.isAlive) this.#watch({ group, sync: trackSync(group, this.#syncOptions()) });
+    });
+  }
+
+  close(): Promise<void> {
+    return this.run(() => {
+      this.window.emit('pagehide', { persisted: false });
+      this.crash();
+    });
+  }
+
+  crash(): void {
+    this.window.process.exit();
+  }
+
+  #syncOptions(): SyncOptions<ListState, ListCommand, null> {
+    const { hasRetry, comparesStates } = this.#world.settings;
+    const unlessPresent = (text: string, state: ListState): ListCommand | null =>
+      text.startsWith('<') && !textsOf(state).includes(text) ? { op: 'add', text } : null;
+    const lostChanges = (state: ListState, lost: ListState) =>
+      textsOf(lost).flatMap((label) => {
+        const command = unlessPresent(label, state);
+        return command === null ? [] : { command, label, isDoubtful: false };
+      });
+    return {
+      texts: markers,
+      reopen: () => this.open(),
+      describe: (command) => (command.op === 'add' ? command.text : command.op),
+      drafts: { command: ({ text }, state) => unlessPresent(text, state) },
+      ...(hasRetry && { retry: ({ text }, state) => unlessPresent(text, state) }),
+      ...(comparesStates && { lostChanges }),
+    };
+  }
+
+  #watch(list: OpenList): void {
+    const { ledger } = this.#world;
+    const { group, sync } = list;
+    this.list = list;
+    this.user = group.me?.id ?? this.profile.user;
+    ledger.tell(`${this.name} has the list open as ${this.user}`);
+    const isCurrent = (): boolean => this.isAlive && this.list === list;
+    group.on('stopped', ({ code }) => ledger.tell(`${this.name} stops: ${code}`));
+    group.on('pending', (pending) => {
+      for (const { command, isPersisted } of isCurrent() ? pending : []) {
+        const written = this.#sees(command.op === 'add' ? command.text : undefined, 'a pending command');
+        if (written && isPersisted) written.isDurable = true;
+      }
+    });
+    sync.draft('text').subscribe((text) => isCurrent() && this.#sees(text, 'a draft'));
+    sync.subscribe(({ notices }) => isCurrent() && this.#shows(notices));
+  }
+
+  #shows(notices: readonly SyncNotice[]): void {
+    const { ledger, scheduler, settings } = this.#world;
+    const shown = notices.map(wordsOf).join(' | ');
+    if (shown === this.#shown) return;
+    if (shown.includes(markers.erased)) this.toldOfErasureAt = scheduler.now;
+    this.#shown = shown;
+    ledger.tell(`    ${this.name}: ${shown}`);
+    for (const notice of notices) {
+      this.#sees(notice.quote, 'a kept change');
+      // The results of `lostChanges` have no author.
+      for (const { label } of settings.comparesStates ? [] : (notice.choices ?? [])) {
+        const senders = [...(ledger.find(label)?.senders ?? [])];
+        if (!senders.some((user) => wordsOf(notice).includes(user))) this.#sees(label, 'an offer without its author');
+      }
+    }
+  }
+
+  /** Checks that the page's user has written what the page presents as hers. */
+  #sees(words: string | undefined, what: string): Written | undefined {
+    const { ledger } = this.#world;
+    const written = ledger.find(words);
+    if (written !== undefined && !written.senders.has(this.user ?? '')) {
+      ledger.fail('shown to another user', `${this.user} sees ${written.text} of ${written.user} as ${what}`);
+    }
+    return written;
+  }
+}
