@@ -1,6 +1,7 @@
 /**
  * Random refusals, retries, crashes, tabs, full disks and deployments. Each change that has reached the disk must end
  * applied once, listed once, or discarded by its user, and no tab may call its own change saved before that.
+ * `random-users.long.test.ts` adds accounts, rollbacks and deletions.
  */
 import { expect, test } from 'vitest';
 import { RaftError } from '../../src/errors.ts';
