@@ -41,6 +41,8 @@ export interface PageMemory {
   of(host: HostId, group: GroupId, user?: PersonId): GroupMemory;
   all(): readonly GroupMemory[];
   erase(group: GroupId): void;
+  /** Erases what a host's other users have left of a group, and never lists what their trackers write later (P25). */
+  eraseOthers(host: HostId, group: GroupId, user: PersonId): void;
   /** Each returns true while a reload would lose something. */
   readonly reloadGuards: Set<() => boolean>;
 }

@@ -1,12 +1,23 @@
 /** Holds what a page has of its groups that is not on disk. Each `SyncEnvironment` has one such memory. */
-import type { GroupId } from '../ids.ts';
+import type { GroupId, HostId, PersonId } from '../ids.ts';
 import type { GroupMemory, PageMemory } from './environment.ts';
+
+const ownerOf = (host: HostId, user?: PersonId): string => `${host} ${user ?? ''}`;
+
+/** Trackers hold these objects, so this empties them in place. */
+function empty({ rows, taken, drafts, onErased }: GroupMemory): void {
+  rows.clear();
+  taken.clear();
+  drafts.clear();
+  for (const listener of onErased) listener();
+  onErased.clear();
+}
 
 export function createPageMemory(): PageMemory {
   const groups = new Map<GroupId, Map<string, GroupMemory>>();
   return {
     of(host, group, user) {
-      const owner = `${host} ${user ?? ''}`;
+      const owner = ownerOf(host, user);
       const owners = groups.get(group) ?? new Map<string, GroupMemory>();
       const memory: GroupMemory = owners.get(owner) ?? {
         rows: new Map(),
@@ -19,13 +30,14 @@ export function createPageMemory(): PageMemory {
     },
     all: () => [...groups.values()].flatMap((owners) => [...owners.values()]),
     erase(group) {
-      // Trackers hold these objects, so empty them in place.
-      for (const { rows, taken, drafts, onErased } of groups.get(group)?.values() ?? []) {
-        rows.clear();
-        taken.clear();
-        drafts.clear();
-        for (const listener of onErased) listener();
-        onErased.clear();
+      for (const memory of groups.get(group)?.values() ?? []) empty(memory);
+    },
+    eraseOthers(host, group, user) {
+      const owners = groups.get(group) ?? new Map<string, GroupMemory>();
+      for (const [owner, memory] of owners) {
+        if (!owner.startsWith(ownerOf(host)) || owner === ownerOf(host, user)) continue;
+        owners.delete(owner);
+        empty(memory);
       }
     },
     reloadGuards: new Set(),

@@ -31,12 +31,17 @@ export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHo
   const local = group.control.owner as LocalGroup;
   const { replica } = group.control;
   const { database } = local.platform;
+  const { account } = local.record;
+  // A stopped group may be that of the previous user.
+  if (account !== undefined && group.status().stopped === null) {
+    environment.memory.eraseOthers(database.host, group.id, account);
+  }
   return {
     failures: failureSourceOf(local),
     erasures: local.erasures,
     table: keptTableOf(database),
-    memory: environment.memory.of(database.host, group.id, local.record.account),
-    user: local.record.account,
+    memory: environment.memory.of(database.host, group.id, account),
+    user: account,
     // After a failed write, the next page's tracker gets the early failures from memory, and writes again.
     markTracked: () => markTracked(local).catch(() => undefined),
     isOwnSite: () => isOwnSite(local, environment.siteHost),

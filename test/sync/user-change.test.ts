@@ -58,6 +58,19 @@ test.each(['the same page', 'another page'])("the previous user's tab cannot pas
   expect(browser.pages.stored.has(`flotilla.kept.${id}`)).toBe(false);
 });
 
+test('a blocked page does not quote what the previous user has typed into it', async () => {
+  const ann = await stoppedTabOfAnn();
+  deleteDrafts(ann.page, id, 'accountChange');
+  title(ann).type('Of Ann, before Bo has opened it');
+  expect(JSON.stringify(ann.sync.getSnapshot())).toContain('Of Ann');
+  const bo = await openAs('bo', ann.page);
+  title(ann).type('Of Ann, afterwards');
+  bo.group.control.replica().stop(otherUserError());
+  await browser.tabs.pass(100);
+  expect(bo.sync.getSnapshot().state).toBe('blocked');
+  expect(JSON.stringify(bo.sync.getSnapshot())).not.toContain('Of Ann');
+});
+
 test('a tracker deletes the drafts that have outlasted the group of the previous user', async () => {
   await stoppedTabOfAnn();
   browser.pages.stored.set(`draft ${id} old`, JSON.stringify({ field: 'title', text: 'Of 0.9.0', was: '' }));
