@@ -2,7 +2,7 @@
 import { crc32c } from '../encoding/crc32c.ts';
 import type { GroupCopy } from '../group/split.ts';
 import type { CopyAuthor } from '../host/copy-reading.ts';
-import type { GroupId } from '../ids.ts';
+import type { GroupId, PersonId } from '../ids.ts';
 import { bodyAt, encodeCommand } from '../machine/log-command.ts';
 import type { Authorship } from '../storage/retained-log.ts';
 import type { CopyContent, SyncContext } from './context.ts';
@@ -44,12 +44,15 @@ export class LostCopy {
   decided: readonly Offer[] = [];
   readonly #context: SyncContext;
   readonly #listed: GroupCopy<unknown>;
+  /** `group.me` is null from a user's removal until her group stops, but the commands still have authors. */
+  #user: PersonId | undefined;
   #cached: { readonly inputs: readonly unknown[]; readonly comparison: Comparison | null } | undefined;
 
   constructor(context: SyncContext, listed: GroupCopy<unknown>, content: CopyContent | null) {
     this.id = listed.id;
     this.content = content;
     this.#context = context;
+    this.#user = context.host.user;
     this.#listed = { ...listed, isComplete: listed.isComplete && content?.hasUnlisted === false };
   }
 
@@ -108,10 +111,10 @@ export class LostCopy {
   }
 
   #originOf(place: number): Pick<FoundChange, 'offer' | 'author' | 'isRestored'> {
-    const { me } = this.#context.group;
-    if (me === null) return { offer: 'all' };
+    this.#user = this.#context.group.me?.id ?? this.#user;
+    if (this.#user === undefined) return { offer: 'all' };
     const { author = null, isFromThisBrowser = false, isRestored = false } = this.content?.origins[place] ?? {};
-    const isOwn = author === null ? isFromThisBrowser : author.id === me.id;
+    const isOwn = author === null ? isFromThisBrowser : author.id === this.#user;
     return { offer: isOwn ? 'own' : 'others', author, isRestored };
   }
 

@@ -1,5 +1,5 @@
 /** The offers of a copy in a group with roles, and of a copy that replays differently than it did. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { HostIdentity } from '../../src/identity/host-keys.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import type { GroupRecord } from '../../src/storage/database.ts';
@@ -78,6 +78,17 @@ const offersOf = (view: TrackedView): SyncNotice[] =>
 const labelsOf = (view: TrackedView): string[][] =>
   offersOf(view).map(({ choices = [] }) => choices.map(({ label }) => label));
 const asReleased = ({ replaced: _replaced, ...copy }: GroupRecord): GroupRecord => copy;
+
+test('keeps the offers apart between the removal of their user and the stop of her group', async () => {
+  const { tabs, creator, ann, visit } = await dropped();
+  const view = await visit();
+  // A real removal leaves this state for only a few milliseconds.
+  vi.spyOn(creator.group, 'me', 'get').mockReturnValue(null);
+  await ann.write('later');
+  await tabs.until(() => creator.group.state.includes('later'), 'the next entry');
+  await tabs.pass(100);
+  expect(labelsOf(view)).toEqual([['last', 'mine'], ['hers']]);
+});
 
 test('offers the commands of others separately, and keeps the copy until both offers are decided', async () => {
   const { tabs, creator, ann, visit, copies } = await dropped();

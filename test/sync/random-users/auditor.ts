@@ -61,7 +61,7 @@ export class Auditor {
     return own.filter(({ text }) => !shared.includes(text));
   }
 
-  /** Returns those that its pages must show. A replaced store can briefly outlast the copy that an erasure has deleted. */
+  /** Returns those that its pages must show. A replaced store can briefly outlast an erased copy. */
   async toOffer(profile: BrowserProfile): Promise<Written[]> {
     const owed = await this.#owedBy(profile);
     return owed.filter((written) => this.#erasureOf(written) === undefined || !this.#isTold(written));
