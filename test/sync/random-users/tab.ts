@@ -8,13 +8,11 @@ import type { PageScript } from './page-bundle.ts';
 import { PageWindow } from './page-window.ts';
 import type { World } from './world.ts';
 
-/** Replaces the sentences that the checks must recognize. */
+/** Replaces the sentences that the checks must recognize. Release 0.9.0 has these keys too, so it can be tested. */
 export const markers = {
   erased: '(erased)',
   unsure: '(unsure)',
   lostInPart: '(incomplete copy)',
-  lostDiffers: '(incomplete copy), which replays differently',
-  lostUnchecked: '(incomplete copy), which is not checked',
   lostNothing: '(empty copy)',
   lostUnreadable: '(unreadable copy)',
 } as const;

@@ -113,7 +113,9 @@ export class UserActions {
     }
     ledger.count('discarding a copy');
     // She gives up what the notice lists, and no more, unless it admits that its list is incomplete.
-    const isIncomplete = notice.text.includes(markers.lostInPart);
+    const isIncomplete = [markers.lostInPart, 'may have changes that are not listed'].some((words) =>
+      notice.text.includes(words),
+    );
     for (const written of isIncomplete ? ledger.all : missing.map((choice) => choice.written)) {
       const isGivenUp = written.tab.profile === tab.profile && written.place !== 'draft';
       if (isGivenUp) written.released ??= 'its user has discarded the copy';
