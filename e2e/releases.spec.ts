@@ -21,6 +21,7 @@ const words = (count: number): string[] => Array.from({ length: count }, (_, i) 
 for (const [first, second, long] of [
   ['fece9267', 'today', ' @long'],
   ['f9bebdbc', 'today', ' @long'],
+  ['0f70c17e', 'today', ' @long'],
   ['29316d1d', 'today', ' @long'],
   ['b5a8a54a', 'today', ' @long'],
   ['e52f9690', 'today', ' @long'],
@@ -106,6 +107,7 @@ const enterWithRoles: Enter = (tab, to) =>
 for (const [first, second, long] of [
   ['fece9267', 'today', ' @long'],
   ['f9bebdbc', 'today', ' @long'],
+  ['0f70c17e', 'today', ' @long'],
   ['29316d1d', 'today', ' @long'],
   ['b5a8a54a', 'today', ' @long'],
   ['e52f9690', 'today', ' @long'],
@@ -199,6 +201,8 @@ for (const [first, second] of [
   ['today', 'fece9267'],
   ['f9bebdbc', 'today'],
   ['today', 'f9bebdbc'],
+  ['0f70c17e', 'today'],
+  ['today', '0f70c17e'],
   ['29316d1d', 'today'],
   ['today', '29316d1d'],
 ] as const) {

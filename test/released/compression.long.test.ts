@@ -10,7 +10,7 @@ import { instantGzip } from '../server-simulation/world/instant-gzip.ts';
 import { hostId, keys, list, signalingUrl, Tabs } from '../host/tabs.ts';
 import { unpackModules } from './released-package.ts';
 import { notesBy } from './server-groups.ts';
-import { builds, openHost } from './virtual-hosts.ts';
+import { builds, openHost, pairsSince } from './virtual-hosts.ts';
 
 const source = unpackModules('e52f9690');
 const load = (path: string): Promise<unknown> => import(pathToFileURL(join(source, path)).href);
@@ -69,30 +69,22 @@ test('a leader of e52f9690 receives plain proposals', async () => {
   expect(old.metrics().traffic.received.bulk.bytes).toBeGreaterThan(text.length);
 });
 
-test.each([
-  ['today', 'b5a8a54a'],
-  ['b5a8a54a', 'today'],
-  ['today', '29316d1d'],
-  ['29316d1d', 'today'],
-  ['today', 'fece9267'],
-  ['fece9267', 'today'],
-  ['today', 'f9bebdbc'],
-  ['f9bebdbc', 'today'],
-  ['today', '0f70c17e'],
-  ['0f70c17e', 'today'],
-] as const)('a leader of %s and a follower of %s exchange compressed batches', async (first, second) => {
-  const tabs = new Tabs();
-  const ofLeader = builds[first];
-  const ofFollower = builds[second];
-  const creating = openHost(tabs, 0, ofLeader).create(notesBy(ofLeader.defineMachine), signalingUrl, options);
-  const leader = await tabs.opened(creating);
-  const joining = openHost(tabs, 1, ofFollower).join(notesBy(ofFollower.defineMachine), leader.invite, options);
-  const follower = await tabs.opened(joining);
-  await tabs.outcome(follower.barrier(), 1);
-  for (const group of [leader, follower]) await tabs.outcome(group.propose(text));
-  for (const group of [leader, follower]) {
-    expect(group.state).toEqual([text, text]);
-    const { bulk, control } = group.metrics().traffic.received;
-    expect(bulk.bytes + control.bytes).toBeLessThan(text.length / 2);
-  }
-});
+test.each(pairsSince('b5a8a54a'))(
+  'a leader of %s and a follower of %s exchange compressed batches',
+  async (first, second) => {
+    const tabs = new Tabs();
+    const ofLeader = builds[first];
+    const ofFollower = builds[second];
+    const creating = openHost(tabs, 0, ofLeader).create(notesBy(ofLeader.defineMachine), signalingUrl, options);
+    const leader = await tabs.opened(creating);
+    const joining = openHost(tabs, 1, ofFollower).join(notesBy(ofFollower.defineMachine), leader.invite, options);
+    const follower = await tabs.opened(joining);
+    await tabs.outcome(follower.barrier(), 1);
+    for (const group of [leader, follower]) await tabs.outcome(group.propose(text));
+    for (const group of [leader, follower]) {
+      expect(group.state).toEqual([text, text]);
+      const { bulk, control } = group.metrics().traffic.received;
+      expect(bulk.bytes + control.bytes).toBeLessThan(text.length / 2);
+    }
+  },
+);

@@ -6,7 +6,7 @@ import { signalingUrl, Tabs } from '../host/tabs.ts';
 import { timers } from '../machine/timers.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { extract, madeBy } from './archives.ts';
-import { builds, openHost } from './virtual-hosts.ts';
+import { builds, openHost, pairsSince } from './virtual-hosts.ts';
 
 const made = madeBy('b5a8a54a') as { readonly timers: { readonly id: GroupId; readonly elapsedMs: number } };
 
@@ -34,32 +34,24 @@ const stopwatch = {
   apply: (last: number, _: null, { time }: ApplyContext) => ({ state: time, result: time - last }),
 };
 
-test.each([
-  ['today', 'b5a8a54a'],
-  ['b5a8a54a', 'today'],
-  ['today', '29316d1d'],
-  ['29316d1d', 'today'],
-  ['today', 'fece9267'],
-  ['fece9267', 'today'],
-  ['today', 'f9bebdbc'],
-  ['f9bebdbc', 'today'],
-  ['today', '0f70c17e'],
-  ['0f70c17e', 'today'],
-] as const)('a leader of %s continues the time that a follower of %s has measured', async (ofLeader, ofFollower) => {
-  const tabs = new Tabs();
-  const options = { autopilot: false };
-  const host = openHost(tabs, 0, builds[ofLeader]);
-  const created = await tabs.opened(host.create(builds[ofLeader].defineMachine(stopwatch), signalingUrl, options));
-  const { invite } = created;
-  const join = (number: number, name: keyof typeof builds) =>
-    tabs.opened(openHost(tabs, number, builds[name]).join(builds[name].defineMachine(stopwatch), invite, options));
-  const follower = await join(1, ofFollower);
-  await tabs.outcome(follower.propose(null), 1);
-  host.close();
-  await tabs.pass(60_000);
+test.each(pairsSince('b5a8a54a'))(
+  'a leader of %s continues the time that a follower of %s has measured',
+  async (ofLeader, ofFollower) => {
+    const tabs = new Tabs();
+    const options = { autopilot: false };
+    const host = openHost(tabs, 0, builds[ofLeader]);
+    const created = await tabs.opened(host.create(builds[ofLeader].defineMachine(stopwatch), signalingUrl, options));
+    const { invite } = created;
+    const join = (number: number, name: keyof typeof builds) =>
+      tabs.opened(openHost(tabs, number, builds[name]).join(builds[name].defineMachine(stopwatch), invite, options));
+    const follower = await join(1, ofFollower);
+    await tabs.outcome(follower.propose(null), 1);
+    host.close();
+    await tabs.pass(60_000);
 
-  const leader = await join(0, ofLeader);
-  await tabs.outcome(follower.barrier(), 1);
-  await tabs.pass(3000);
-  expect(await tabs.outcome(leader.propose(null))).toBeGreaterThan(60_000);
-});
+    const leader = await join(0, ofLeader);
+    await tabs.outcome(follower.barrier(), 1);
+    await tabs.pass(3000);
+    expect(await tabs.outcome(leader.propose(null))).toBeGreaterThan(60_000);
+  },
+);

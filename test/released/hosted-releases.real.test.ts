@@ -100,7 +100,16 @@ async function upgradeToMerge({ merged }: ListProject, owner: Browser, invite: s
 
 describe.each([undefined, 'editor'] as const)('with `may`: %s', (may) => {
   const project = listProject(may && { may });
-  const servers = ['3c4d2b2', 'c185246a', 'e52f9690', 'b5a8a54a', '29316d1d', 'fece9267', 'f9bebdbc'] as const;
+  const servers = [
+    '3c4d2b2',
+    'c185246a',
+    'e52f9690',
+    'b5a8a54a',
+    '29316d1d',
+    'fece9267',
+    'f9bebdbc',
+    '0f70c17e',
+  ] as const;
 
   test.each(servers)(
     'C20 `flotilla serve` of %s upgrades, compacts, restarts, backs up and restores a group',

@@ -42,6 +42,7 @@ const builds = {
   '29316d1d': await importPackage('29316d1d'),
   fece9267: await importPackage('fece9267'),
   f9bebdbc: await importPackage('f9bebdbc'),
+  '0f70c17e': await importPackage('0f70c17e'),
 };
 const postgres = usePostgres();
 
@@ -103,6 +104,8 @@ describe.each([
   ['directory', 'fece9267', 'today'],
   ['directory', 'today', 'f9bebdbc'],
   ['directory', 'f9bebdbc', 'today'],
+  ['directory', 'today', '0f70c17e'],
+  ['directory', '0f70c17e', 'today'],
   ['postgres', 'today', 'today'],
 ] as const)('the %s store of e52f9690, with a server of %s and pages of %s', (kind, ofServer, ofPages) => {
   const build = builds[ofServer];
@@ -188,6 +191,8 @@ test.skipIf(!hasPostgres).each([
   ['fece9267', 'today'],
   ['today', 'f9bebdbc'],
   ['f9bebdbc', 'today'],
+  ['today', '0f70c17e'],
+  ['0f70c17e', 'today'],
 ] as const)('a process of %s writes through a process of %s, and then takes over', async (second, first) => {
   const url = await loadDump(extractStore('postgres'));
   const start = async (build: Package) => {

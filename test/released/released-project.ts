@@ -1,4 +1,4 @@
-/** The projects that `flotilla create my-board` of a release generated, for tests of what their owners do today. */
+/** The projects that `flotilla create` of a release generated, for tests of what their owners do today. */
 import { execFile } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,7 +7,7 @@ import { at } from '../../scripts/shared/pages.ts';
 import { extract } from './archives.ts';
 
 /** Writes the project's files. `package.json` names the release's tarball in `vendor/`, which is not among them. */
-export function unpackProject(folder: string, release: 'fece9267' | 'f9bebdbc' = 'fece9267'): void {
+export function unpackProject(folder: string, release: 'fece9267' | 'f9bebdbc' | '0f70c17e' = 'fece9267'): void {
   extract(release, 'project.br', folder);
 }
 

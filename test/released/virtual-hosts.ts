@@ -6,7 +6,9 @@ import { Host } from '../../src/host/host.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { wireMinor } from '../../src/transport/wire-minors.ts';
+import { cases } from '../cases.ts';
 import { hostId, keys, type Tabs } from '../host/tabs.ts';
+import { releases } from './archives.ts';
 import { unpackModules } from './released-package.ts';
 
 type VirtualRelease = 'e52f9690' | 'b5a8a54a' | '29316d1d' | 'fece9267' | 'f9bebdbc' | '0f70c17e';
@@ -48,4 +50,15 @@ export function openHost(tabs: Tabs, number: number, build: Build): Host {
     idle: () => undefined,
     release: () => undefined,
   });
+}
+
+/**
+ * Pairs today's code with each release from `first` on, in both orders. Only the full tier gets all pairs, and other
+ * runs get those of the latest releases.
+ */
+export function pairsSince(first: VirtualRelease): (readonly [keyof typeof builds, keyof typeof builds])[] {
+  const since = releases.slice(releases.indexOf(first)) as VirtualRelease[];
+  return since
+    .slice(-cases(since.length))
+    .flatMap((release) => [['today', release] as const, [release, 'today'] as const]);
 }

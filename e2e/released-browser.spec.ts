@@ -1,0 +1,119 @@
+/** Today's code opens a browser, a server and an export of release 0.9.0. See `test/released/README.md`. */
+import { once } from 'node:events';
+import { createServer as createHttpServer, get } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import type { Page } from 'playwright/test';
+import { defineMachine, type Group, type SyncTracker } from '../src/index.ts';
+import { createServer } from '../src/server/index.ts';
+import { decompress, extract } from '../test/released/archives.ts';
+import { serverOptions } from '../test/released/backend-groups.ts';
+import { guestListsBy, type Guests, made, recordedBrowser } from '../test/released/guest-list.ts';
+import { restoreDatabases } from '../test/released/recorded-databases.ts';
+import { expect, test } from './fixtures.ts';
+import type { Flotilla } from './pages/offer.ts';
+
+declare const flotilla: Flotilla;
+declare const listsBy: typeof guestListsBy;
+declare const group: Group<Guests, string, null>;
+declare const sync: SyncTracker<string>;
+
+async function visit(page: Page, site: string): Promise<void> {
+  // The history expires, so the page's clock continues from the recording.
+  const recordedAt = Math.max(...made.lists.accounts.history.map(([{ at }]) => at)) + 120_000;
+  await page.addInitScript(`{ const { now } = Date; Date.now = () => now() + ${recordedAt - Date.now()}; }`);
+  await page.goto(`${site}library.html?{}`);
+  await page.evaluate(`globalThis.listsBy = ${guestListsBy.toString()}`);
+}
+
+/** Serves the test pages, as the site that the group's server will share. Only that site upgrades the group. */
+async function serveSite() {
+  const http = createHttpServer(({ url = '' }, response) => {
+    get(new URL(url, process.env.HARNESS_SITE), (file) =>
+      file.pipe(response.writeHead(file.statusCode ?? 500, file.headers)),
+    );
+  });
+  await once(http.listen(0, '127.0.0.1'), 'listening');
+  const host = `127.0.0.1:${(http.address() as AddressInfo).port}`;
+  return { http, host, [Symbol.dispose]: () => http.close().closeAllConnections() };
+}
+
+const textsIn = (page: Page): Promise<string[]> => page.evaluate(() => group.state.map(({ text }) => text));
+
+for (const kind of ['anonymous', 'accounts'] as const) {
+  test(`the ${kind} list of 0f70c17e keeps its state, history, copy and unsaved work @long`, async ({
+    page,
+    profile,
+  }) => {
+    const list = made.lists[kind];
+    using site = await serveSite();
+    const stored = recordedBrowser(site.host);
+    await visit(page, `http://${site.host}/`);
+    await page.evaluate(restoreDatabases, JSON.stringify(stored.databases));
+    await page.evaluate((items) => void Object.assign(localStorage, items), stored.localStorage);
+
+    extract('0f70c17e', 'server.br', profile);
+    const store = { directory: join(profile, 'data') };
+    await using server = await createServer({ ...serverOptions, url: `ws://${site.host}/sync`, store, keepVote: true });
+
+    // The server is not attached yet, so all this comes from the browser's own storage.
+    const opened = await page.evaluate(
+      async ({ id, address }) => {
+        const [, machine] = listsBy(flotilla.defineMachine, address !== null);
+        const options = { machine, outbox: true, history: true, iceServers: [] };
+        const group = await (address === null
+          ? flotilla.openGroup({ ...options, id })
+          : flotilla.openRoom({ ...options, name: 'accounts', server: address, token: () => 'editor.ann' }));
+        const sync = flotilla.trackSync(group, {
+          describe: String,
+          upgrade: false,
+          drafts: { command: ({ text }) => text },
+        });
+        Object.assign(globalThis, { group, sync });
+        const entries = await group.history.list();
+        const history = await Promise.all(entries.map(async (entry) => [entry, await group.history.read(entry)]));
+        return { id: group.id, state: group.state, history, copies: await group.listCopies() };
+      },
+      { id: list.id, address: kind === 'accounts' ? server.address('accounts') : null },
+    );
+    expect(opened).toMatchObject({
+      id: list.id,
+      state: list.state,
+      history: expect.arrayContaining([...list.history]),
+      copies: [{ id: list.copy, commands: ['Late text of Cy', 'Late text of Ann'], isComplete: true }],
+    });
+    const quotes = () =>
+      page.evaluate(() => sync.getSnapshot().notices.flatMap(({ kind, quote }) => (quote ? `${kind}: ${quote}` : [])));
+    await expect.poll(quotes).toEqual(['refused: Refused', 'waiting: Waiting']);
+    await expect.poll(() => page.evaluate(() => sync.draft('text').getSnapshot())).toBe('Draft');
+
+    server.attach(site.http);
+    const saved = ['Early text of Cy', 'Early text of Ann', 'After', 'Queued'];
+    await expect.poll(() => textsIn(page)).toEqual(saved);
+    // A waiting change is sent once the group has the second version, which the backend must run first.
+    if (kind === 'accounts') (await server.open({ name: kind, machine: guestListsBy(defineMachine, true)[1] })).close();
+    await page.evaluate(() => group.upgrade({ timeoutMs: Infinity }));
+    await expect.poll(() => textsIn(page)).toEqual([...saved, 'Waiting']);
+    await page.evaluate(async () => {
+      const refused = sync.getSnapshot().notices.find(({ quote }) => quote === 'Refused');
+      await refused?.actions.find(({ label }) => label === 'Try again')?.run();
+      sync.draft('text').submit();
+    });
+    await expect.poll(() => textsIn(page)).toEqual([...saved, 'Waiting', 'Refused', 'Draft']);
+    expect(await page.evaluate((count) => group.state.slice(0, count), list.state.length)).toEqual(list.state);
+  });
+}
+
+test('an export of 0f70c17e replays with the same pinned random numbers and times @long', async ({ page, harness }) => {
+  await visit(page, harness);
+  const state = await page.evaluate(
+    async (bytes) => {
+      const { id } = await flotilla.importStore(new Blob([Uint8Array.from(bytes)]), { as: 'group' });
+      const [machine] = listsBy(flotilla.defineMachine, false);
+      const restored = await flotilla.openGroup({ machine, id, iceServers: [] });
+      return (await restored.read()).value;
+    },
+    [...decompress('0f70c17e', 'export.br')],
+  );
+  expect(state).toEqual(made.lists.anonymous.state);
+});

@@ -1,0 +1,73 @@
+/** The application whose browser and server are in `0f70c17e/browser.br` and `server.br`, and what they contain. */
+import type { ApplyContext, defineMachine, GroupId, HistoryEntry, MachineDefinition } from '../../src/index.ts';
+import { decompress, madeBy } from './archives.ts';
+import type { RecordedDatabase } from './recorded-databases.ts';
+
+export interface Guest {
+  readonly text: string;
+  readonly by: string | null;
+  /** The results of the pinned `Math.random` and `Date.now`. */
+  readonly lot: number;
+  readonly at: number;
+}
+
+export type Guests = readonly Guest[];
+export type GuestMachine = MachineDefinition<Guests, string, null>;
+
+/** A group as release 0.9.0 has last shown it to Ann. */
+export interface MadeList {
+  readonly id: GroupId;
+  readonly state: Guests;
+  readonly copy: GroupId;
+  readonly history: readonly (readonly [HistoryEntry, Guests])[];
+}
+
+interface Made {
+  /** The host and port of the server, which the stored addresses contain. */
+  readonly host: string;
+  readonly invite: string;
+  readonly lists: Readonly<Record<'anonymous' | 'accounts', MadeList>>;
+}
+
+export const made = madeBy('0f70c17e') as Made;
+
+export interface RecordedBrowser {
+  readonly databases: readonly RecordedDatabase[];
+  readonly localStorage: Readonly<Record<string, string>>;
+}
+
+/** Returns the storage of Ann's browser, for `restoreDatabases`. Its server is moved to `host`. */
+export function recordedBrowser(host: string = made.host): RecordedBrowser {
+  const json = new TextDecoder().decode(decompress('0f70c17e', 'browser.br'));
+  return JSON.parse(json.replaceAll(made.host, host)) as RecordedBrowser;
+}
+
+/**
+ * Defines both versions of the machine with the given build. Only the second accepts "Refused", and the first cannot
+ * express "Waiting". Tests also evaluate this function in pages, so it must be self-contained.
+ */
+export function guestListsBy(define: typeof defineMachine, hasAccounts: boolean): [GuestMachine, GuestMachine] {
+  const access: object = hasAccounts ? { may: 'editor' } : {};
+  const base = { name: 'guests', initial: [] as Guests, pinned: true, ...access };
+  const apply = (state: Guests, text: string, context: ApplyContext) => ({
+    state: [...state, { text, by: context.author?.id ?? null, lot: Math.random(), at: Date.now() }],
+    result: null,
+  });
+  const first = define<Guests, string, null>({
+    ...base,
+    apply(state: Guests, text: string, context: ApplyContext) {
+      if (text === 'Refused') throw new Error('This guest is not invited.');
+      return apply(state, text, context);
+    },
+  });
+  const second = define<Guests, string, null, Guests, string>({
+    ...base,
+    version: 2,
+    previous: first,
+    apply,
+    migrate: (state) => state,
+    migrateCommand: (text) => text,
+    revertCommand: (text) => (text === 'Waiting' ? undefined : text),
+  });
+  return [first, second];
+}
