@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { afterAll, expect, test } from 'vitest';
-import { bundleServerWorker } from '../../scripts/simulate-server/bundle.ts';
-import { fullTier } from '../cases.ts';
+import { bundleServerWorker } from '../../../scripts/simulate-server/bundle.ts';
+import { fullTier } from '../../cases.ts';
 
 const bundle = await bundleServerWorker(null, new URL('erasure-worker.ts', import.meta.url));
 const worker = new Worker(bundle.path, { execArgv: [] });

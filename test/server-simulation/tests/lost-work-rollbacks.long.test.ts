@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { afterAll, expect, test } from 'vitest';
-import { bundleServerWorker } from '../../scripts/simulate-server/bundle.ts';
+import { bundleServerWorker } from '../../../scripts/simulate-server/bundle.ts';
 import type { Run } from './lost-work-worker.ts';
 
 const bundle = await bundleServerWorker(null, new URL('lost-work-worker.ts', import.meta.url));
