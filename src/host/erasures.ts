@@ -6,8 +6,13 @@
 import type { Index } from '../core/types.ts';
 import type { Generation } from '../identity/group-generation.ts';
 import { isBefore, type ItemStamp, noCutoff, type Stamp } from '../storage/erasure-mark.ts';
-import type { FeatureContext } from './feature-context.ts';
+import type { OpeningGroup } from './feature.ts';
 import type { GroupReplica } from './group-replica.ts';
+import type { ReplicaSwitch } from './replica-switch.ts';
+
+interface ErasureContext extends Pick<OpeningGroup, 'platform' | 'record'> {
+  readonly replicas: ReplicaSwitch;
+}
 
 /**
  * Returns whether an erasure has happened in the last generation. A recovery moves the index of an earlier one at most
@@ -19,7 +24,7 @@ export const isOfLastGeneration = (erasedAt: Index, generation: Generation): boo
 export class Erasures {
   /** Whether an erasure has deleted unsaved work, and the user has yet to dismiss the notice. */
   isWorkLost: boolean;
-  readonly #context: FeatureContext;
+  readonly #context: ErasureContext;
   readonly #generation: () => Generation;
   readonly #listeners = new Set<() => void>();
   #cutoff: Stamp;
@@ -30,7 +35,7 @@ export class Erasures {
   #written = 0;
 
   /** @param generation returns the generation of the group that this tab currently belongs to */
-  constructor(context: FeatureContext, generation: () => Generation) {
+  constructor(context: ErasureContext, generation: () => Generation) {
     this.#context = context;
     this.#generation = generation;
     this.#cutoff = context.record.erasure?.cutoff ?? noCutoff;
