@@ -23,7 +23,7 @@ beforeEach(resetIndexedDb);
 
 interface Subject {
   readonly database: Database;
-  rows(): Promise<Iterable<RawRow>>;
+  readonly rows: () => Promise<Iterable<RawRow>>;
 }
 
 async function inMemory(): Promise<Subject> {
@@ -50,7 +50,8 @@ async function inIndexedDb(): Promise<Subject> {
 /** Has only the methods that the `Database` interface requires. */
 async function inCustomDatabase(): Promise<Subject> {
   const { database, rows } = await inMemory();
-  const { removeStore: _internal, ...required } = borrowDatabase(database);
+  const required = borrowDatabase(database);
+  delete required.removeStore;
   return { database: required, rows };
 }
 
@@ -71,7 +72,7 @@ async function start(open: () => Promise<Subject>) {
       replaceMember(database, await stored(), random, { ...stateWith(text), generation: [] }),
     cleanUp: () => deleteStored({ database }, 'storeReplacement', group),
     found: async (wanted = texts) => [...new Set(findTexts(await rows(), wanted).map(({ text }) => text))],
-    async load() {
+    load: async () => {
       const storage = database.storage(storeOf(await stored()));
       const state = await loadFrom(storage).finally(() => storage.close());
       return [new TextDecoder().decode(state?.entries[0]?.data), storage.outbox.commands.length];

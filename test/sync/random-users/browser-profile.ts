@@ -1,12 +1,18 @@
 /** What the tabs of one simulated browser share: its storage, locks, channels and network, and who is signed in. */
 import { IDBFactory } from 'fake-indexeddb';
-import { Computer } from '../../../toolkit/world/scheduler.ts';
+import { Computer, type SimProcess } from '../../../toolkit/world/scheduler.ts';
 import { SimChannels, SimLocks } from '../../../toolkit/world/tab-apis.ts';
 import { originRows } from '../../storage/origin-rows.ts';
 import type { RawRow } from '../../storage/raw-search.ts';
-import type { PageWindow } from './page-window.ts';
 
 export type StoredItems = Record<string, string>;
+
+/** What the other tabs of a browser use of a page. */
+interface OpenWindow {
+  readonly session: StoredItems;
+  readonly process: SimProcess;
+  emit(type: string, fields: object): void;
+}
 
 export class BrowserProfile {
   readonly name: string;
@@ -15,7 +21,7 @@ export class BrowserProfile {
   readonly localStorage: StoredItems = {};
   readonly locks: SimLocks = new SimLocks();
   readonly channels: SimChannels = new SimChannels();
-  readonly windows: Set<PageWindow> = new Set();
+  readonly windows: Set<OpenWindow> = new Set();
   /** Whose credential its pages send. */
   user: string;
 

@@ -1,7 +1,7 @@
 /** What the random test knows of each text that a user has written, and the faults that it has found. */
 import assert from 'node:assert/strict';
 import type { Scheduler } from '../../../toolkit/world/scheduler.ts';
-import type { Tab } from './tab.ts';
+import type { BrowserProfile } from './browser-profile.ts';
 
 export type FaultKind =
   | 'remains after an erasure in a browser'
@@ -29,11 +29,18 @@ export interface Fault {
   readonly detail: string;
 }
 
+/** The tab in which a text is typed or sent. */
+interface Writer {
+  readonly name: string;
+  readonly profile: BrowserProfile;
+  readonly user: string | null;
+}
+
 export interface Written {
   /** Unique, and no part of another text. */
   readonly text: string;
   readonly user: string;
-  readonly tab: Tab;
+  readonly tab: Writer;
   readonly at: number;
   /** The users who have knowingly sent it. */
   readonly senders: Set<string>;
@@ -77,7 +84,7 @@ export class Ledger {
     return [...this.#written.keys()];
   }
 
-  add(tab: Tab, place: 'draft' | 'sending'): Written {
+  add(tab: Writer, place: 'draft' | 'sending'): Written {
     const text = `<text ${this.#written.size + 1}>`;
     const user = tab.user ?? assert.fail('the tab has no user');
     const rest = { senders: new Set([user]), isDurable: false, mayRepeat: false, released: null };
@@ -92,7 +99,7 @@ export class Ledger {
   }
 
   /** Notes that a user sends a text which was a draft, a kept change or a lost one. */
-  sendAgain(written: Written, tab: Tab): void {
+  sendAgain(written: Written, tab: Writer): void {
     written.place = 'sending';
     if (tab.profile !== written.tab.profile) written.released ??= 'another browser has added it';
     for (const { texts } of this.erasures) texts.delete(written.text);

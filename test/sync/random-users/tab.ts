@@ -1,12 +1,12 @@
 /** One page of the application. It reports to the ledger what it stores and shows. */
 import type { SyncNotice, SyncOptions, SyncStatus, SyncTracker } from '../../../src/sync/types.ts';
-import { SimProcess } from '../../../toolkit/world/scheduler.ts';
+import { type Scheduler, SimProcess } from '../../../toolkit/world/scheduler.ts';
 import type { BrowserProfile, StoredItems } from './browser-profile.ts';
-import type { Written } from './ledger.ts';
+import type { Ledger, Written } from './ledger.ts';
 import { type ListCommand, type ListGroup, type ListState, textsOf } from './list.ts';
-import type { PageScript } from './page-bundle.ts';
+import type { PageBundle, PageScript } from './page-bundle.ts';
 import { PageWindow } from './page-window.ts';
-import type { World } from './world.ts';
+import type { Site } from './site.ts';
 
 /** Replaces the sentences that the checks must recognize. Release 0.9.0 has these keys too, so it can be tested. */
 export const markers = {
@@ -16,6 +16,25 @@ export const markers = {
   lostNothing: '(empty copy)',
   lostUnreadable: '(unreadable copy)',
 } as const;
+
+/** The options that all pages of a run have. */
+export interface Settings {
+  readonly hasRetry: boolean;
+  readonly comparesStates: boolean;
+  readonly opening: {
+    readonly earlyCommit: boolean;
+    readonly snapshots?: { readonly threshold: number; readonly trailingEntries: number };
+  };
+}
+
+/** What a tab uses of the world. */
+interface Surroundings {
+  readonly scheduler: Scheduler;
+  readonly page: PageBundle;
+  readonly site: Site;
+  readonly ledger: Ledger;
+  readonly settings: Settings;
+}
 
 export interface OpenList {
   readonly group: ListGroup;
@@ -39,11 +58,11 @@ export class Tab {
   endedAt: number = Number.POSITIVE_INFINITY;
   /** When it last showed that an erasure has deleted unsaved work. */
   toldOfErasureAt = -1;
-  readonly #world: World;
+  readonly #world: Surroundings;
   #script: PageScript | undefined;
   #shown = '';
 
-  constructor(world: World, name: string, profile: BrowserProfile, hasHistory: boolean, session: StoredItems) {
+  constructor(world: Surroundings, name: string, profile: BrowserProfile, hasHistory: boolean, session: StoredItems) {
     const process = new SimProcess(world.scheduler, profile.computer);
     this.#world = world;
     this.name = name;

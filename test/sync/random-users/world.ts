@@ -5,17 +5,7 @@ import { BrowserProfile, type StoredItems } from './browser-profile.ts';
 import { Ledger } from './ledger.ts';
 import type { PageBundle } from './page-bundle.ts';
 import { Site } from './site.ts';
-import { Tab } from './tab.ts';
-
-/** The options that all pages of a run have. */
-export interface Settings {
-  readonly hasRetry: boolean;
-  readonly comparesStates: boolean;
-  readonly opening: {
-    readonly earlyCommit: boolean;
-    readonly snapshots?: { readonly threshold: number; readonly trailingEntries: number };
-  };
-}
+import { type Settings, Tab } from './tab.ts';
 
 export class World {
   readonly scheduler: Scheduler;
