@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { afterAll, expect, test } from 'vitest';
 import { bundleServerWorker } from '../../../scripts/simulate-server/bundle.ts';
+import { fullTier } from '../../cases.ts';
 import type { Run } from './lost-work-worker.ts';
 
 const bundle = await bundleServerWorker(null, new URL('lost-work-worker.ts', import.meta.url));
@@ -22,10 +23,13 @@ const releases = [
   ['0.9.0', true],
 ] as const;
 
-test.each(releases)('a copy that %s has stored opens for its own user, and only for her', (_, isOld) =>
-  check({ scenario: 'ownUser', isOld }),
+test('a copy that 0.9.0 has stored opens for its own user, and only for her', () =>
+  check({ scenario: 'ownUser', isOld: true }));
+
+test('a new copy opens for its own user, and only for her', fullTier, () =>
+  check({ scenario: 'ownUser', isOld: false }),
 );
 
-test.each(releases)('every copy that %s has stored keeps its state through repeated rollbacks', (_, isOld) =>
+test.each(releases)('every copy that %s has stored keeps its state through repeated rollbacks', fullTier, (_, isOld) =>
   check({ scenario: 'repeatedRollbacks', isOld }),
 );
