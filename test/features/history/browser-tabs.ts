@@ -16,6 +16,8 @@ export interface Disk {
   records: () => Promise<HistoryRecord[]>;
   /** How many states the tabs have written. */
   states: number;
+  /** How many of those writes their tab has withdrawn when the transaction started. */
+  withdrawn: number;
   /** How many writes of any kind the tabs have made. */
   writes: number;
   /** Deletes the group and stores it again, as a sign-out and the next sign-in do in a tab of any release. */
@@ -45,6 +47,7 @@ function observed(store: HistoryStore, disk: Disk, tab: number): HistoryStore {
     async write(change, mayWrite) {
       const hasState = change.put.some(({ data }) => data !== undefined);
       if (hasState) await disk.beforeState(tab);
+      if (hasState && !mayWrite()) disk.withdrawn++;
       const isWritten = await store.write(change, mayWrite);
       if (hasState && isWritten) disk.states++;
       if (isWritten) disk.writes++;
@@ -62,6 +65,7 @@ export async function openTabs(
     beforeState: () => undefined,
     records: () => Promise.resolve([]),
     states: 0,
+    withdrawn: 0,
     writes: 0,
     replaceGroup: () => expect.fail(),
   };

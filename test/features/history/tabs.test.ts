@@ -47,6 +47,28 @@ test('K23 a tab that lags writes no state back after `clear`', async () => {
   expect(await textsOf(c)).toEqual(['x']);
 });
 
+test.each(['a stop', 'an erasure'])('K21 a write that has waited stores nothing after %s', fullTier, async (event) => {
+  const machine = defineMachine({ ...rules, may: 'editor' });
+  const tabs = await openTabs([withoutOption, today], { machine, server: true });
+  const { cluster, a, b, disk, edit } = tabs;
+  await edit(a, 'a');
+  const held = holdNextWrite(tabs);
+  await edit(a, 'secret');
+  expect(held.page()).toBe(b);
+  if (event === 'a stop') b.group.close();
+  else {
+    await cluster.server.run(async (flotilla) => {
+      await using group = await flotilla.open({ name: 'test', machine });
+      await group.users.erase('eve');
+    });
+  }
+  await cluster.advance(100);
+  held.release();
+  await cluster.advance(100);
+  // Removing the state after the write would not do, because the tab can end in between.
+  expect(disk.withdrawn).toBe(1);
+});
+
 test('a page says that it keeps no history if its code cannot be downloaded', async () => {
   const warn = vi.spyOn(console, 'warn').mockReturnValue();
   vi.spyOn(memberCode, 'history').mockRejectedValueOnce(new Error('offline'));
