@@ -191,6 +191,18 @@ describe('K23', fullTier, () => {
     },
   );
 
+  test.each(['close', 'crash'] as const)('the replay after `clear` and a %s keeps no earlier state', async (end) => {
+    const { cluster, a, edit } = await openTabs([today]);
+    await edit(a, 'a long secret');
+    await a.propose([]);
+    await a.propose('x');
+    await a.group.history.clear();
+    await a[end]();
+    await a.reopen();
+    await cluster.advance(5000);
+    expect(await textsOf(a)).toEqual(['x']);
+  });
+
   test('a write that was prepared before `clear` fails', async () => {
     const tabs = await openTabs([withoutOption, today, today]);
     const { cluster, a, b, c, disk, edit } = tabs;
