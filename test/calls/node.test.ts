@@ -76,13 +76,16 @@ test('the tables of fuzzed calls cover every function of flotilla/node and every
   const internal = [
     'flush',
     'groupIds',
+    'hasUsed',
     'hostKey',
     'inOneBatch',
     'note',
     'notes',
     'onGroupUpdated',
+    'removeStore',
     'replaceHostKey',
     'size',
+    'storeIds',
     'wholeLog',
     'writeNotes',
   ];
