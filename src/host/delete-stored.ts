@@ -55,6 +55,12 @@ export async function deleteTabOutboxes(database: PlaceOwner['database'], group:
   for (const number of (await database.outboxes?.(group)) ?? []) await database.removeGroup(outboxStore(group, number));
 }
 
+/** Deletes every outbox that a tab has ever opened. A tab that still has one can then no longer write to it. */
+export async function fenceTabOutboxes(database: SharedDatabase, group: GroupId): Promise<void> {
+  const numbers = await (database.openedOutboxes?.(group) ?? database.outboxes(group));
+  for (const number of numbers) await database.removeGroup(outboxStore(group, number));
+}
+
 function pageSteps(page: PagePlaces | undefined, kind: Deletion, group: GroupId): Record<keyof PagePlaces, Step> {
   return {
     drafts: () => page?.drafts(group, kind),

@@ -61,6 +61,8 @@ export interface GroupFeature {
   start?(): Promise<void> | void;
   /** Runs after the group has attached. The application receives the group when this has resolved. */
   whenReady?(): Promise<void>;
+  /** Returns whether the visible state assigns this browser to another account than the one that opened the group. */
+  hasOtherUser?(): boolean;
   /** Called when the application opens the group again in this tab, with the options of that call. */
   onOptionsMerged?(options: OpeningOptions<unknown>): void;
   /** Called when the application has opened the group with a link, also if the group was stored or open before. */

@@ -6,19 +6,19 @@ import { RaftError } from '../errors.ts';
 import { accessKindOf, deriveCredentials, newAccess } from '../identity/derived-keys.ts';
 import { type DecodedInvite, serverKeyOf } from '../identity/invite.ts';
 import { wasRemoved } from '../identity/stored-keys.ts';
-import type { GroupId } from '../ids.ts';
+import type { GroupId, PersonId } from '../ids.ts';
 import { isLogOnly } from '../machine/log-command.ts';
 import type { SerialQueue } from '../queue.ts';
 import type { GroupChange, GroupRecord } from '../storage/database.ts';
 import { newGroupId } from '../storage/new-member.ts';
 import { insecureAddressProblem, noWebRtc, type TokenOptions } from '../transport/transport.ts';
-import { deleteStored, deleteTabOutboxes } from './delete-stored.ts';
+import { deleteStored, deleteTabOutboxes, fenceTabOutboxes } from './delete-stored.ts';
 import { discardOutboxes } from './discard-outboxes.ts';
 import type { GivenAddress } from './feature-context.ts';
 import type { AnyGroup, AnyMachine } from './feature.ts';
 import type { OpenGroups } from './open-groups.ts';
 import type { OpeningOptions } from './opening-options.ts';
-import { hasOtherUser, otherUserError } from './other-user.ts';
+import { checkStoredUser, hasOtherUser, storeChangedError } from './other-user.ts';
 import { type Platform, randomOf, type StoreLock, unsharedLock } from './platform.ts';
 import type { RelativeOption } from './relative-server.ts';
 import { type FirstIncarnation, newReplicaId, storeEmptyMember } from './stored-member.ts';
@@ -106,8 +106,12 @@ export class GroupOpener {
           throw new RaftError('INVALID_INVITE', 'the invite does not match the stored group: ask for a new link');
       }
       // A tab of the previous user has stored the group again, after the sign-in had deleted it.
-      if (stored !== null && hasOtherUser(stored, fields)) throw otherUserError();
-      if (stored === null && lock !== null) await this.#deleteCopiesOfOthers(group, fields);
+      if (stored !== null && hasOtherUser(stored, fields)) throw storeChangedError();
+      if (stored === null && fields.account !== undefined) {
+        // The tab that holds the lock is deleting the group, or storing it for a user who may be another one.
+        if (lock === null) throw storeChangedError();
+        await this.#deleteRemainsOfOthers(group, fields.account);
+      }
       const { replacesMember, change } = this.#groups.features.applyInvite(invite, stored);
       const address = this.#groups.features.chooseAddress(stored, invite, await givenAddress(request, stored, invite));
       if (stored === null || replacesMember) {
@@ -134,10 +138,14 @@ export class GroupOpener {
     });
   }
 
-  /** Completes a change of account after the previous user has forgotten the group, which keeps its copies. */
-  async #deleteCopiesOfOthers(group: GroupId, { account }: GroupChange): Promise<void> {
-    if (account === undefined) return;
-    for (const copy of await this.#platform.database.groups()) {
+  /**
+   * Completes a change of account, before the group is stored for the next user. Forgetting a group keeps its copies.
+   * A tab that was not queued for the lock has outlived the deletion, and still has its outbox, even an empty one.
+   */
+  async #deleteRemainsOfOthers(group: GroupId, account: PersonId): Promise<void> {
+    const { database, shared } = this.#platform;
+    if (shared !== undefined) await fenceTabOutboxes(shared.database, group);
+    for (const copy of await database.groups()) {
       const isOfOther = copy.origin?.group === group && (copy.replaced?.account ?? account) !== account;
       if (isOfOther) await deleteStored(this.#platform, 'accountChange', copy.group);
     }
@@ -171,6 +179,8 @@ export class GroupOpener {
   /** Opens a stored group. `change` is stored first, unless the group is already open. */
   open(request: OpenRequest, record: GroupRecord, change: GroupChange = {}): Promise<AnyGroup> {
     return this.#openOnce(request, record.group, async () => {
+      // The caller has read the record without the lock.
+      await checkStoredUser(this.#platform.database, record);
       if (hasFailedCommands(record)) await this.#discardOutboxesOf(record.group);
       return this.#storeChange(record, {
         ...this.#groups.features.chooseAddress(record, null, await givenAddress(request, record, null)),

@@ -15,6 +15,8 @@ export interface SharedDatabase extends Database {
   committed(store: GroupId): Promise<CommittedState | null>;
   /** Returns the numbers of the group's per-tab outboxes that contain commands. */
   outboxes(group: GroupId): Promise<readonly number[]>;
+  /** Like `outboxes`, but includes the empty ones that a tab has opened. @internal */
+  openedOutboxes?(group: GroupId): Promise<readonly number[]>;
   /** Returns a group's record without validating it. @internal */
   uncheckedRecord?(group: GroupId): Promise<Partial<GroupRecord> | undefined>;
 }

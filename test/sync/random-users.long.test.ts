@@ -7,6 +7,7 @@
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type SeedRunner, startSeedRunner } from './random-users/seed-runner.ts';
+import type { Race } from './random-users/sign-in-races.ts';
 
 const { FIRST_SEED = '2', SEEDS = process.env.CASES === 'all' ? '40' : '1' } = process.env;
 const seeds = Array.from({ length: Number(SEEDS) }, (_, i) => Number(FIRST_SEED) + i);
@@ -39,6 +40,17 @@ test.each(seeds)('each deletion deletes what it promises, and no more: seed %i',
   const { faults, counts, story } = await runner.run(seed);
   for (const what of Object.keys(counts)) happened.add(what);
   expect(faults, faults.length > 0 ? story.join('\n') : '').toEqual([]);
+});
+
+test.each<[string, Race]>([
+  ['a call that the next sign-in has overtaken does not return the group', 'overtakenCall'],
+  ["a late answer for the previous user does not delete the next user's data", 'lateAnswer'],
+  ["the next user's call succeeds while the previous user's call stores the group", 'simultaneousAnswers'],
+  ['a frozen tab of the previous user cannot leave a command for the next user to send', 'frozenTab'],
+  ["openGroup refuses the previous user's store after the browser has moved", 'interruptedSignIn'],
+])('%s', async (_title, race) => {
+  const { faults, story } = await runner.run(1, race);
+  expect(faults, story.join('\n')).toEqual([]);
 });
 
 test.runIf(seeds.length >= fullBatch)('the seeds have exercised every kind of step and search', () => {

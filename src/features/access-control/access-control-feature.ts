@@ -22,6 +22,7 @@ import type { OtherSide } from './admission-gate.ts';
 import { admitToCopy, CopyAccess, type OpenedCopy } from './copy-access.ts';
 import { LeftOutWatch } from './left-out-watch.ts';
 import { tableOf } from './member/access-policy.ts';
+import { isOtherUser } from './member/signed-commands.ts';
 import { encodeOperation } from './table/operations.ts';
 import { UnusedInviteWatch } from './unused-invite.ts';
 
@@ -96,6 +97,7 @@ export class AccessControlFeature implements GroupFeature {
       ? new GroupUsers({
           ...this.access.forGroup(),
           table: () => tableOf(context.replicas.visible.member),
+          hasOtherUser: () => this.hasOtherUser(),
           time: () => context.replicas.visible.member.time,
           act: (operation, options) =>
             context.group.control.proposing.proposeSystem(encodeOperation(operation), options),
@@ -103,6 +105,12 @@ export class AccessControlFeature implements GroupFeature {
           presenceValue: () => context.group.presence.self,
         })
       : null;
+  }
+
+  hasOtherUser(): boolean {
+    const { record, replicas, platform } = this.#context;
+    const table = tableOf(replicas.visible.member);
+    return record.account !== undefined && table !== null && isOtherUser(table, platform.database.host, record.account);
   }
 
   async start(): Promise<void> {

@@ -74,6 +74,8 @@ export interface UsersHost {
 
 interface GroupUsersInit extends UsersHost {
   readonly table: () => AccessTable | null;
+  /** See `GroupFeature.hasOtherUser`. */
+  readonly hasOtherUser?: () => boolean;
   /** Returns the group's time, or null before the first command. */
   readonly time: () => number | null;
   readonly act: (operation: Operation, options: CallOptions) => Promise<unknown>;
@@ -131,7 +133,7 @@ export class GroupUsers {
   }
 
   get me(): Me | null {
-    return this.#me();
+    return this.#init.hasOtherUser?.() === true ? null : this.#me();
   }
 
   /**

@@ -15,6 +15,7 @@ export class AccountBinding implements GroupFeature {
   readonly #context: FeatureContext;
   /** Ends the wait of `whenReady`; null while it does not wait. */
   #endWait: (() => void) | null = null;
+  #hasStartedCheck = false;
 
   constructor(context: FeatureContext) {
     this.#context = context;
@@ -46,7 +47,27 @@ export class AccountBinding implements GroupFeature {
     if (this.#endWait === null) return;
     const { signaling, problem } = this.#context.attachment.signaling;
     const hasFailed = signaling !== 'connected' && problem !== undefined;
-    if (hasFailed || this.#isLinked) this.#endWait();
+    if (hasFailed) this.#endWait();
+    else if (this.#isLinked && !this.#hasStartedCheck) this.#checkUser();
+  }
+
+  /**
+   * The server accepts the user to whom the browser has moved, even if that user's `openRoom` has yet to delete the
+   * previous user's store. Only the current state shows this.
+   */
+  #checkUser(): void {
+    const { platform, replicas, features } = this.#context;
+    this.#hasStartedCheck = true;
+    const decide = (isCurrent: boolean): void => {
+      const hasOtherUser = features.some((feature) => feature.hasOtherUser?.() === true);
+      if (isCurrent && hasOtherUser) replicas.networked.stop(otherUserError());
+      this.#endWait?.();
+    };
+    // Both steps are deferred, because the member may be in mid-step.
+    platform.clock.defer(() => {
+      if (replicas.isStopped()) return;
+      replicas.networked.member.read(({ kind }) => platform.clock.defer(() => decide(kind === 'ready')));
+    });
   }
 
   onPeerConnected(): void {

@@ -12,20 +12,22 @@ import type { AnyGroup } from '../../host/feature.ts';
 import type { OpenRequest } from '../../host/group-opener.ts';
 import { type Host, openRequest, typed } from '../../host/host.ts';
 import type { AccountRoomOptions, SearchHooks } from '../../host/named-room.ts';
-import { otherUserError } from '../../host/other-user.ts';
+import { isStoreChanged, otherUserError } from '../../host/other-user.ts';
 import { waitForState } from '../../host/public-api.ts';
 import { derive } from '../../identity/crypto.ts';
 import { hostSigner } from '../../identity/host-keys.ts';
-import { serverKeyOf } from '../../identity/invite.ts';
+import { type DecodedInvite, serverKeyOf } from '../../identity/invite.ts';
 import { type GroupId, groupIdBytes, type PersonId } from '../../ids.ts';
 import { Backoff } from '../../retry.ts';
-import type { GroupRecord } from '../../storage/database.ts';
+import type { GroupChange, GroupRecord } from '../../storage/database.ts';
 import { signInCalls, storedTimeoutMs } from './account-binding.ts';
 import { type JoinOutcome, type JoinTarget, requestJoin } from './join-client.ts';
 import type { JoinAnswer } from './join-messages.ts';
 
 const timeoutMs = 20_000;
 const lockRetryMs = 100;
+/** How long a call waits for another tab before it asks the server again who is signed in. */
+const confirmAfterMs = 1000;
 const discardRetryMs = 1000;
 /** How long a connected page lacks a quorum before it assumes that the server may have lost its sign-in. */
 const noQuorumMs = 1000;
@@ -249,7 +251,7 @@ class AccountRoom {
     { user, isMemberRemoved, isReplaced, ...grant }: JoinAnswer,
     asked: GroupRecord | undefined,
   ): Promise<AnyGroup> {
-    const { host, request, target, room, call } = this.#init;
+    const { host, target, room, call, signal } = this.#init;
     if ((call.id ?? grant.group) !== grant.group) {
       throw new RaftError('NO_SUCH_GROUP', `the group of the namespace "${target.name}" has another id than \`id\``);
     }
@@ -258,15 +260,61 @@ class AccountRoom {
     for (const { group, room: ofRecord, account = user } of await host.groups()) {
       if (ofRecord === room && account !== user && group !== grant.group) await this.#tryToDelete(group);
     }
-    const stored = await this.#storedFor(grant.group, user);
-    // Replace a removed member like a stale store, which retains the user's outbox.
-    const isStale =
-      stored !== null && ((isMemberRemoved && stored.member === asked?.member) || stored.keys?.isOut === true);
-    const fields = { room, account: user, ...(isStale && { isCopy: true }) };
     const invite = { ...grant, signaling: target.signaling };
-    const group = this.#watch(await host.internals().opener.join(request, invite, fields), user, true);
-    if (isReplaced && asked?.account === user) reportReplaced(group, asked.group);
-    return this.#withState(group);
+    const startedAt = target.clock.now();
+    for (let known = asked; ; known = undefined) {
+      const stored = await this.#storedFor(grant.group, user, known);
+      // Replace a removed member like a stale store, which retains the user's outbox.
+      const isStale =
+        stored !== null && ((isMemberRemoved && stored.member === asked?.member) || stored.keys?.isOut === true);
+      const group = await this.#tryToJoin(invite, { room, account: user, ...(isStale && { isCopy: true }) });
+      if (group !== null) {
+        this.#watch(group, user, true);
+        if (isReplaced && asked?.account === user) reportReplaced(group, asked.group);
+        return this.#whenOwn(await this.#withState(group));
+      }
+      if (target.clock.now() > startedAt + confirmAfterMs) {
+        const reason = 'Another tab is still opening this. Close that tab to continue.';
+        call.waiting?.({ present: 1, signaling: 'connected', reason }, { kind: 'stale-data' });
+      }
+      await unlessAborted(signal, pause(target.clock, lockRetryMs));
+    }
+  }
+
+  /** Returns null if another call is storing or deleting the group, or has just opened it for another user. */
+  async #tryToJoin(invite: DecodedInvite, fields: GroupChange): Promise<AnyGroup | null> {
+    const { host, request } = this.#init;
+    const { groups, opener } = host.internals();
+    try {
+      const group = await opener.join(request, invite, fields);
+      const { account = fields.account } = groups.get(group.id)?.record ?? {};
+      if (account === fields.account) return group;
+      group.close();
+    } catch (error) {
+      if (!isStoreChanged(error)) throw error;
+    }
+    return null;
+  }
+
+  /**
+   * Waits while the group's state assigns this browser to another user. Either the replica has yet to apply this
+   * sign-in, or a later one has overtaken it, and the group is about to stop (P25).
+   */
+  async #whenOwn(group: AnyGroup): Promise<AnyGroup> {
+    const { host, signal } = this.#init;
+    const local = host.internals().groups.get(group.id);
+    if (local === undefined) return group;
+    const { features, replicas } = local;
+    const isOwn = (): boolean => !features.some((feature) => feature.hasOtherUser?.() === true);
+    if (isOwn()) return group;
+    try {
+      await unlessAborted(signal, new Promise((resolve) => group.control.calls.when(isOwn, resolve)));
+      replicas.checkOpen();
+      return group;
+    } catch (error) {
+      group.close();
+      throw error;
+    }
   }
 
   #withState(group: AnyGroup): Promise<AnyGroup> {
@@ -277,17 +325,44 @@ class AccountRoom {
   /**
    * Returns the stored group if it belongs to `user`. Otherwise deletes all that the browser has of it (P25), once
    * the other tabs have noticed the new user and stopped.
+   * @param known the record that was stored before the sign-in. Any other may belong to a user who has signed in later.
    */
-  async #storedFor(group: GroupId, user: PersonId): Promise<GroupRecord | null> {
+  async #storedFor(group: GroupId, user: PersonId, known: GroupRecord | undefined): Promise<GroupRecord | null> {
     const { host, target, call, signal } = this.#init;
     const { groups } = host.internals();
+    const { clock } = target;
+    let previous = known;
+    let confirmedAt = clock.now();
     for (;;) {
       const stored = await groups.platform.database.group(group);
       if (stored === null || stored.account === user) return stored;
+      if (previous === undefined || previous.account !== stored.account || clock.now() > confirmedAt + confirmAfterMs) {
+        await this.#confirm(user);
+        previous = stored;
+        confirmedAt = clock.now();
+        continue;
+      }
       if (await this.#tryToDelete(group)) continue;
       const reason = 'Another tab still has this open for the previous user. Close that tab to continue.';
       call.waiting?.({ present: 1, signaling: 'connected', reason }, { kind: 'stale-data' });
-      await unlessAborted(signal, pause(target.clock, lockRetryMs));
+      await unlessAborted(signal, pause(clock, lockRetryMs));
+    }
+  }
+
+  /**
+   * Asks the server whether `user` is still signed in, which does not move the browser.
+   * @throws RaftError NOT_ALLOWED if another user is
+   */
+  async #confirm(user: PersonId): Promise<void> {
+    const { target, request, signal } = this.#init;
+    const { options } = request;
+    const backoff = newBackoff(target.clock);
+    for (;;) {
+      const outcome = await requestJoin(target, { member: null, openAs: user }, { options, timeoutMs, signal });
+      if (outcome.kind === 'admitted') return;
+      if (outcome.kind === 'refused') throw outcome.error;
+      if (outcome.kind === 'room') throw otherUserError();
+      await unlessAborted(signal, pause(target.clock, backoff.next()));
     }
   }
 

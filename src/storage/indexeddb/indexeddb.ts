@@ -255,9 +255,18 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
     return counts[0] + counts[1];
   }
 
-  async outboxes(group: GroupId): Promise<readonly number[]> {
+  outboxes(group: GroupId): Promise<readonly number[]> {
+    return this.#outboxesIn('commands', group);
+  }
+
+  /** @internal */
+  openedOutboxes(group: GroupId): Promise<readonly number[]> {
+    return this.#outboxesIn('hardStates', group);
+  }
+
+  async #outboxesIn(table: 'commands' | 'hardStates', group: GroupId): Promise<readonly number[]> {
     const keys = await this.#connection.use('listing outboxes', (database) =>
-      readAtOnce(database, 'commands', (commands) => commands.getAllKeys(outboxesOf(group))),
+      readAtOnce(database, table, (records) => records.getAllKeys(outboxesOf(group))),
     );
     return outboxNumbers(group, [...new Set(keys.map(([store]) => store))]);
   }
@@ -279,7 +288,7 @@ function durabilityOf(database: IdbDatabase, durability: 'strict' | 'relaxed'): 
   return acceptedDurability(transaction.durability);
 }
 
-/** Returns the key range of all commands in the group's per-tab outboxes. See `outboxStore`. */
+/** Returns the key range of all records in the group's per-tab outboxes. See `outboxStore`. */
 const outboxesOf = (group: GroupId): IDBKeyRange => IDBKeyRange.bound([`${group}.`], [`${group}/`]);
 
 /** Validates a stored group record. Returns the record, or a STORAGE_CORRUPT error. */

@@ -5,10 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { bundle } from './bundles.ts';
-import type { SeedResult } from './worker.ts';
+import type { Race } from './sign-in-races.ts';
+import type { Run, SeedResult } from './worker.ts';
 
 export interface SeedRunner {
-  run(seed: number): Promise<SeedResult>;
+  run(seed: number, race?: Race): Promise<SeedResult>;
   close(): Promise<void>;
 }
 
@@ -20,8 +21,8 @@ export async function startSeedRunner(): Promise<SeedRunner> {
   const resourceLimits = { maxYoungGenerationSizeMb: 192 };
   const worker = new Worker(file, { execArgv: [], resourceLimits, workerData: page });
   return {
-    async run(seed) {
-      worker.postMessage(seed);
+    async run(seed, race) {
+      worker.postMessage({ seed, race } satisfies Run);
       const [result] = (await once(worker, 'message')) as [SeedResult];
       return result;
     },

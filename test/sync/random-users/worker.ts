@@ -5,17 +5,24 @@ import { Scheduler } from '../../../toolkit/world/scheduler.ts';
 import { useGlobals } from '../../server-simulation/world/globals.ts';
 import type { Ledger } from './ledger.ts';
 import { PageBundle } from './page-bundle.ts';
+import { type Race, runRace } from './sign-in-races.ts';
 import { useVirtualIndexedDb } from './virtual-indexeddb.ts';
 import { Workload } from './workload.ts';
 import { World } from './world.ts';
 
 export type SeedResult = Pick<Ledger, 'faults' | 'counts' | 'story'>;
 
+export interface Run {
+  readonly seed: number;
+  /** Replaces the random steps. */
+  readonly race?: Race | undefined;
+}
+
 const limitMs = 20 * 60_000;
 
 const describe = (error: unknown): string => (error instanceof Error ? String(error.stack) : String(error));
 
-async function run(seed: number, page: PageBundle): Promise<SeedResult> {
+async function run({ seed, race }: Run, page: PageBundle): Promise<SeedResult> {
   const scheduler = new Scheduler();
   useGlobals(scheduler, new Dice(seed, 0));
   useVirtualIndexedDb(scheduler);
@@ -24,8 +31,7 @@ async function run(seed: number, page: PageBundle): Promise<SeedResult> {
   const onError = (error: unknown): void => ledger.fail('error', describe(error));
   let isOver = false;
   scheduler.director.later(() => {
-    void new Workload(world)
-      .run()
+    void (race === undefined ? new Workload(world).run() : runRace(world, race))
       .catch((error: unknown) => ledger.fail('stuck', describe(error)))
       .finally(() => (isOver = true));
   });
@@ -44,5 +50,5 @@ export function serveSeeds(shared: ReadonlyMap<string, object>): void {
   const page = new PageBundle(workerData as string, shared);
   // Rollbacks and refusals cause many warnings.
   Object.assign(console, { warn: () => undefined });
-  parentPort?.on('message', (seed: number) => void run(seed, page).then((result) => parentPort?.postMessage(result)));
+  parentPort?.on('message', (given: Run) => void run(given, page).then((result) => parentPort?.postMessage(result)));
 }

@@ -1,0 +1,153 @@
+/** Scripted changes of user, each at a moment that the random steps rarely hit. */
+import assert from 'node:assert/strict';
+import { Auditor } from './auditor.ts';
+import type { BrowserProfile } from './browser-profile.ts';
+import type { Tab } from './tab.ts';
+import { UserActions } from './user-actions.ts';
+import type { World } from './world.ts';
+
+export type Race = 'overtakenCall' | 'lateAnswer' | 'simultaneousAnswers' | 'frozenTab' | 'interruptedSignIn';
+
+const nextUser = 'user-3-';
+
+/** A tab whose sign-in the server has applied, and whose answer is still in the network. */
+interface SigningIn {
+  readonly tab: Tab;
+  readonly deliver: () => void;
+}
+
+class SignInRaces implements Record<Race, () => Promise<void>> {
+  readonly #world: World;
+  readonly #profile: BrowserProfile;
+  readonly #auditor: Auditor;
+  readonly #actions: UserActions;
+
+  constructor(world: World) {
+    this.#world = world;
+    this.#profile = world.profiles[0];
+    this.#auditor = new Auditor(world);
+    this.#actions = new UserActions(world, this.#auditor);
+  }
+
+  async overtakenCall(): Promise<void> {
+    const first = await this.#open();
+    await this.#actions.type(first);
+    const previous = await this.#signIn();
+    this.#changeUser();
+    const next = await this.#signIn();
+    await this.#until(() => first.list?.group.status().stopped !== null);
+    assert.equal(first.list?.group.me, null);
+    previous.deliver();
+    await this.#until(() => !previous.tab.isOpening);
+    assert.ok(previous.tab.list === null, 'the overtaken call has returned the group');
+    next.deliver();
+    await this.#expectNextUser(next.tab);
+  }
+
+  async lateAnswer(): Promise<void> {
+    const previous = await this.#signIn();
+    this.#changeUser();
+    const next = await this.#open();
+    await this.#actions.type(next);
+    await next.close();
+    previous.deliver();
+    await this.#until(() => !previous.tab.isOpening);
+    assert.equal(this.#auditor.present(await this.#profile.rows()).size, 1, "the next user's draft is gone");
+  }
+
+  async simultaneousAnswers(): Promise<void> {
+    const previous = await this.#signIn();
+    this.#changeUser();
+    const next = await this.#signIn();
+    previous.deliver();
+    next.deliver();
+    await this.#expectNextUser(next.tab);
+  }
+
+  async frozenTab(): Promise<void> {
+    const { scheduler, site } = this.#world;
+    const frozen = await this.#open();
+    const other = await this.#open();
+    const { memberId } = other.list?.group ?? {};
+    frozen.window.process.suspend();
+    const submitted = this.#actions.submit(frozen);
+    // The frozen tab loses the lock, and cannot queue for it again.
+    await this.#until(() => other.list?.group.memberId !== memberId);
+    await other.close();
+    this.#changeUser();
+    const next = await this.#open();
+    frozen.window.process.resume();
+    await submitted;
+    await this.#until(() => frozen.list?.group.status().stopped !== null);
+    await frozen.close();
+    await next.close();
+    const reloaded = await this.#open();
+    await scheduler.until(() => reloaded.status.state === 'saved', 5000);
+    assert.deepEqual((await site.read()).items, []);
+    assert.equal(this.#auditor.present(await this.#profile.rows()).size, 0);
+  }
+
+  async interruptedSignIn(): Promise<void> {
+    const { site } = this.#world;
+    await (await this.#open()).close();
+    this.#changeUser();
+    (await this.#signIn()).tab.crash();
+    const outcome = await this.#world
+      .newTab(this.#profile)
+      .run(({ openGroup, list }) =>
+        openGroup({ id: site.id, server: site.address, machine: list, token: () => nextUser }).then(
+          () => 'opened',
+          String,
+        ),
+      );
+    assert.match(outcome, /another user has signed in/);
+    await this.#open();
+  }
+
+  #changeUser(): void {
+    this.#profile.user = nextUser;
+    this.#world.ledger.tell(`${nextUser} signs in`);
+  }
+
+  async #open(): Promise<Tab> {
+    const tab = this.#world.openTab(this.#profile, false);
+    await this.#until(() => tab.isRunning);
+    return tab;
+  }
+
+  async #signIn(): Promise<SigningIn> {
+    const tab = this.#world.newTab(this.#profile);
+    const { process } = tab.window;
+    const environment = process.environment ?? assert.fail('a tab has an environment');
+    const held: (() => void)[] = [];
+    process.environment = {
+      ...environment,
+      async fetch(request, signal) {
+        process.environment = environment;
+        const response = await environment.fetch(request, signal);
+        await new Promise<void>((resolve) => held.push(resolve));
+        return response;
+      },
+    };
+    tab.open();
+    await this.#until(() => held.length > 0);
+    return { tab, deliver: () => held.forEach((resolve) => process.later(resolve)) };
+  }
+
+  async #expectNextUser(tab: Tab): Promise<void> {
+    await this.#until(() => !tab.isOpening);
+    assert.equal(tab.user, nextUser);
+    await this.#actions.submit(tab);
+    await this.#until(() => tab.list?.group.state.items.some(({ by }) => by === nextUser) === true);
+  }
+
+  async #until(holds: () => boolean): Promise<void> {
+    assert.ok(await this.#world.scheduler.until(holds, 30_000), `never: ${String(holds)}`);
+  }
+}
+
+export async function runRace(world: World, race: Race): Promise<void> {
+  await world.site.server.untilServing();
+  await world.site.read();
+  await new SignInRaces(world)[race]();
+}
