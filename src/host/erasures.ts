@@ -50,13 +50,19 @@ export class Erasures {
     return record.generation !== undefined && record.generation.length > current.length ? record.generation : current;
   }
 
+  get #erasedAt(): Index {
+    return this.#context.replicas.visible.member.components.machine.erasedAt;
+  }
+
+  /** The group's current generation, if this tab has applied an erasure that has happened in it; otherwise null. */
+  get erasedGeneration(): Generation | null {
+    const generation = this.generationOf(this.#context.replicas.visible);
+    return generation !== null && isOfLastGeneration(this.#erasedAt, generation) ? generation : null;
+  }
+
   get cutoff(): Stamp {
-    const { visible } = this.#context.replicas;
-    const { erasedAt } = visible.member.components.machine;
-    const generation = this.generationOf(visible);
-    if (generation !== null && isOfLastGeneration(erasedAt, generation)) {
-      this.advanceTo({ recoveries: generation.length, index: erasedAt });
-    }
+    const generation = this.erasedGeneration;
+    if (generation !== null) this.advanceTo({ recoveries: generation.length, index: this.#erasedAt });
     return this.#cutoff;
   }
 

@@ -226,6 +226,60 @@ scenarios.set('later work stays if only an earlier release has seen the erasure 
   await assertPlaces(world, 'new', everywhere);
 });
 
+scenarios.set('an erasure deletes what a tab has stored while a rollback stopped it', async (world) => {
+  const backup = await earlyBackup(world);
+  const tab = await world.open({ outbox: false });
+  await world.work(tab, 'old');
+  await world.rollBack(backup);
+  await world.scheduler.sleep(20_000);
+  assert.equal(tab.group.status().stopped?.code, 'RECOVERED');
+  await world.in(tab, () => tab.sync?.draft('late').type('draft late'));
+  await world.close(tab);
+  await assertPlaces(world, 'late', ['draft']);
+  await world.visit(() => world.erase('cy'));
+  await assertPlaces(world, 'old', []);
+  await assertPlaces(world, 'late', []);
+});
+
+scenarios.set('a halted tab deletes nothing, and the next page deletes what precedes the erasure', async (world) => {
+  await loseWork(world, 'old');
+  const tab = await world.open();
+  await world.upgrade();
+  assert.equal(tab.group.status().member.halted?.code, 'UPGRADE_REQUIRED');
+  await world.erase('cy');
+  await assertPlaces(world, 'old', everywhere);
+  await world.in(tab, () => tab.sync?.draft('new').type('draft new'));
+  await world.close(tab);
+  assert.equal(await isTold(world), true);
+  await assertPlaces(world, 'old', []);
+  await assertPlaces(world, 'new', ['draft']);
+});
+
+scenarios.set('an erasure deletes a longer copy from the other side of a split', async (world) => {
+  await loseWork(world, 'old');
+  const [copy = assert.fail('there is no copy')] = await world.copies();
+  const generation = [...(copy.generation ?? []), { id: copy.group, index: 1, term: 1 }];
+  await world.browser.openDatabase().updateGroup(copy.group, { generation });
+  await world.visit(() => world.erase('cy'));
+  await assertPlaces(world, 'old', []);
+});
+
+scenarios.set('an update of the library keeps a copy from before an erasure, until the next one', async (world) => {
+  await loseWork(world, 'old');
+  const [copy = assert.fail('there is no copy')] = await world.copies();
+  const { groups } = world.browser.stores;
+  // Releases up to 0.9.0 have erased no copy.
+  groups.delete(copy.group);
+  await world.visit(() => world.erase('cy'));
+  groups.set(copy.group, copy);
+  await world.asIfReleased();
+  await world.visit();
+  await world.visit();
+  await assertPlaces(world, 'old', ['copy']);
+  await world.visit(() => world.erase('eve'));
+  await assertPlaces(world, 'old', []);
+});
+
 parentPort?.postMessage([...scenarios.keys()]);
 parentPort?.on('message', (title: string) => {
   void play(scenarios.get(title) ?? assert.fail(title)).then((failure) => parentPort?.postMessage(failure));

@@ -31,9 +31,9 @@ import { KeptDatabase } from '../../sync/kept-database.ts';
 import { type VirtualPage, VirtualPages } from '../../sync/virtual-page.ts';
 
 /** A note that starts with `-` removes an item, and one that starts with `bad` is refused. */
-export const list: MachineDefinition<string[], string, null> = defineMachine({
+const rules = {
   name: 'list',
-  may: 'editor',
+  may: 'editor' as const,
   initial: [] as string[],
   apply(items: string[], note: string) {
     if (note.startsWith('bad')) throw new Error('a bad note');
@@ -42,7 +42,12 @@ export const list: MachineDefinition<string[], string, null> = defineMachine({
       result: null,
     };
   },
-});
+};
+
+export const list: MachineDefinition<string[], string, null> = defineMachine(rules);
+
+/** The next version of `list`. An upgrade to it halts the tabs that run `list`. */
+const nextList: typeof list = defineMachine({ ...rules, version: 2, migrate: (items: unknown) => items as string[] });
 
 const features = featuresWith({ ...optionalCode, history: () => Promise.resolve({ createHistory }) });
 
@@ -93,6 +98,7 @@ export interface Tab {
 export interface TabOptions {
   readonly isTracked?: boolean;
   readonly history?: boolean;
+  readonly outbox?: boolean;
 }
 
 export class ErasureWorld {
@@ -100,6 +106,8 @@ export class ErasureWorld {
   readonly server: SimServer;
   readonly browser: PagesBrowser;
   readonly id: GroupId;
+  /** The code of the backend, and of the tabs that open next. */
+  machine: typeof list = list;
 
   constructor(scheduler: Scheduler, server: SimServer, browser: PagesBrowser, id: GroupId) {
     this.scheduler = scheduler;
@@ -118,12 +126,18 @@ export class ErasureWorld {
 
   /** Opens the list in a new tab. If the group has been recovered meanwhile, loads the page again. */
   async open(options: TabOptions = {}): Promise<Tab> {
-    const { isTracked = true, history = true } = options;
+    const { isTracked = true, history = true, outbox = true } = options;
     const process = this.browser.newTab();
     const page = this.browser.pages.open(process as unknown as ProcessClock);
     const tab = await this.in({ process }, async (): Promise<Tab | null> => {
       const host = await this.browser.openHost(process);
-      const given = { machine: list, outbox: true, history, server: this.server.addressOf('list'), token: () => 'ann' };
+      const given = {
+        machine: this.machine,
+        outbox,
+        history,
+        server: this.server.addressOf('list'),
+        token: () => 'ann',
+      };
       const opening = enterRoom(
         given,
         (use) => use(host),
@@ -173,18 +187,24 @@ export class ErasureWorld {
 
   /** Adds commands that change nothing. */
   raiseIndex(count: number): Promise<void> {
-    return inBackend(this.server, async (group) => {
+    return inBackend(this, async (group) => {
       for (let i = 0; i < count; i++) await group.propose('-nothing');
     });
   }
 
   /** @param before the name of a `work` whose item is removed first, or the least index of the erasure */
   async erase(user: string, before: string | number = 0): Promise<void> {
-    await inBackend(this.server, async (group) => {
+    await inBackend(this, async (group) => {
       if (typeof before === 'string') await group.propose(`-saved ${before}`);
       else while ((await group.read()).index < before - 1) await group.propose('-nothing');
       await group.users.erase(user);
     });
+    await this.settle();
+  }
+
+  async upgrade(): Promise<void> {
+    this.machine = nextList;
+    await inBackend(this, (group) => group.upgrade());
     await this.settle();
   }
 
@@ -252,16 +272,16 @@ function serving({ serving: process }: SimServer): NonNullable<SimServer['servin
   return process;
 }
 
-type BackendGroup = Pick<Group<string[], string, null>, 'id' | 'propose' | 'read'> & {
+type BackendGroup = Pick<Group<string[], string, null>, 'id' | 'propose' | 'read' | 'upgrade'> & {
   readonly users: { erase(user: string): Promise<unknown> };
 };
 
 async function inBackend<Value>(
-  server: SimServer,
+  { server, machine }: Pick<ErasureWorld, 'server' | 'machine'>,
   act: (group: BackendGroup) => Value | Promise<Value>,
 ): Promise<Value> {
   const result = await serving(server).request(async (backend) => {
-    await using group = await backend.open({ name: 'list', machine: list });
+    await using group = await backend.open({ name: 'list', machine });
     return await act(group);
   });
   if (result instanceof Error) throw result;
@@ -288,7 +308,7 @@ export async function play(act: (world: ErasureWorld) => Promise<void>): Promise
   const run = async (): Promise<null> => {
     await server.untilServing();
     const browser = new PagesBrowser('ann', await makeIdentity(), server, new SimWebRtc(network), false);
-    await act(new ErasureWorld(scheduler, server, browser, await inBackend(server, ({ id }) => id)));
+    await act(new ErasureWorld(scheduler, server, browser, await inBackend({ server, machine: list }, ({ id }) => id)));
     return null;
   };
   const outcomes: (string | null)[] = [];

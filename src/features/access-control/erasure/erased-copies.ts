@@ -1,6 +1,6 @@
 /** Decides which of a group's copies have applied an erasure. */
 import { RaftError } from '../../../errors.ts';
-import type { Generation } from '../../../identity/group-generation.ts';
+import { type Generation, relationOf } from '../../../identity/group-generation.ts';
 import type { GroupId } from '../../../ids.ts';
 import { maxVersion } from '../../../machine/log-command.ts';
 import { readSnapshotHeader } from '../../../machine/snapshot-header.ts';
@@ -42,6 +42,11 @@ async function loadLog(storage: Storage): Promise<CommittedState | null> {
   if (!state?.snapshot) return state && { state, read: noSnapshot };
   const { snapshot } = state;
   return { state, read: (offset, length) => resultOf((done) => storage.readSnapshot(snapshot, offset, length, done)) };
+}
+
+/** Returns whether a copy is from another side of a split, so that its position says nothing about `generation`. */
+export function isApartFrom(generation: Generation, group: GroupId, copy: GroupRecord): boolean {
+  return relationOf(generation, generationOf(copy, group)) === 'apart';
 }
 
 /** Returns whether a copy's log reaches the cutoff. */

@@ -7,7 +7,7 @@ import type { ErasureMark } from '../../../storage/erasure-mark.ts';
 import { IndexedDbHistory } from '../../../storage/indexeddb/indexeddb-history.ts';
 import { keptTableOf } from '../../../storage/kept-table-of.ts';
 import type { KeptRow } from '../../../storage/kept-table.ts';
-import { reaches } from './erased-copies.ts';
+import { isApartFrom, reaches } from './erased-copies.ts';
 
 /** Returns the group's copies. `awaited` has those that have yet to be compared with the group. */
 export async function copiesOf({
@@ -65,11 +65,13 @@ export class ErasedData {
   }
 
   async #deleteCopies(): Promise<void> {
-    const { platform, record } = this.#context;
+    const { platform, record, erasures } = this.#context;
     const { all, awaited } = await copiesOf(this.#context);
     for (const copy of all) {
       if (this.#mark.spared.includes(copy.group)) continue;
-      if (await reaches(platform.database, record.group, copy, this.#mark.cutoff)) continue;
+      const erasedIn = erasures.erasedGeneration;
+      const isOfOtherSide = erasedIn !== null && isApartFrom(erasedIn, record.group, copy);
+      if (!isOfOtherSide && (await reaches(platform.database, record.group, copy, this.#mark.cutoff))) continue;
       // Another attempt also follows a deletion, because a tab that was just opening the copy can store it again.
       this.#isComplete = false;
       // Only the comparison can tell whether the copy has unsaved work.
