@@ -112,8 +112,10 @@ export class LostCopy {
 
   #originOf(place: number): Pick<FoundChange, 'offer' | 'author' | 'isRestored'> {
     this.#user = this.#context.group.me?.id ?? this.#user;
-    if (this.#user === undefined) return { offer: 'all' };
-    const { author = null, isFromThisBrowser = false, isRestored = false } = this.content?.origins[place] ?? {};
+    const origin = this.content?.origins[place];
+    // Without `may`, a user can have an account, but a command has no author.
+    if (this.#user === undefined || origin === undefined) return { offer: 'all' };
+    const { author, isFromThisBrowser, isRestored } = origin;
     const isOwn = author === null ? isFromThisBrowser : author.id === this.#user;
     return { offer: isOwn ? 'own' : 'others', author, isRestored };
   }

@@ -2,7 +2,7 @@
  * Offers the changes that a recovery has dropped, and sends none unasked. In a group with authors, a copy has two
  * offers: the user's own commands, and those of others. An offer is decided when the user discards it, or when its
  * ticked changes are on disk and it was whole. The copy's record keeps the first decision, and the last one deletes the
- * copy. It is deleted unasked only if the group has all its commands.
+ * copy. It is deleted unasked only if the group has all its commands (P47).
  *
  * The tabs of a browser read, add, decide and delete under one lock.
  */

@@ -91,7 +91,7 @@ test('keeps the offers apart between the removal of their user and the stop of h
   expect(labelsOf(view)).toEqual([['last', 'mine'], ['hers']]);
 });
 
-test('offers the commands of others separately, and keeps the copy until both offers are decided', async () => {
+test('P47 offers the commands of others separately, and keeps the copy until both offers are decided', async () => {
   const { tabs, creator, ann, visit, copies } = await dropped();
   const view = await visit();
   expect(labelsOf(view)).toEqual([['last', 'mine'], ['hers']]);
@@ -153,7 +153,7 @@ test.each([
   expect(await copies()).toEqual([]);
 });
 
-test('an edited reducer is reported at every visit, and the commands are offered instead of the state', async () => {
+test('P47 an edited reducer is reported at every visit, and the commands are offered instead of the state', async () => {
   const { tabs, creator, visit, copies } = await dropped(plain);
   const edited = defineMachine({
     ...rules,

@@ -19,7 +19,7 @@ import type { InviteTerms, UnusedInvite } from '../../group/users.ts';
 import type { AwaitedOwner } from '../../group/versions.ts';
 import { AccessControl } from './access-control.ts';
 import type { OtherSide } from './admission-gate.ts';
-import { admitToCopy, CopyAccess, type OpenedCopy } from './copy-access.ts';
+import { admitToCopy, CopyAccess, deleteOldCopiesOfOthers, type OpenedCopy } from './copy-access.ts';
 import { LeftOutWatch } from './left-out-watch.ts';
 import { tableOf } from './member/access-policy.ts';
 import { isOtherUser } from './member/signed-commands.ts';
@@ -48,6 +48,7 @@ function hasBothLinks({ record, credentials, invite }: OpeningGroup): boolean {
 export async function loadKeys(opening: OpeningGroup): Promise<AccessControlKeys> {
   const { machine, record, credentials, platform } = opening;
   const browser = await hostSigner(platform.database);
+  await deleteOldCopiesOfOthers(opening, browser);
   return {
     browser,
     copy: machine.hasPeople === undefined ? null : await admitToCopy(opening, browser),

@@ -1,6 +1,6 @@
 /**
  * Decides whose a copy is, and who has written its commands. A copy has no server that could check a sign-in, so it
- * opens only while its group is stored for the same account, or while neither has one (P25).
+ * opens only while its group is stored for the same account, or while neither has one (P46).
  */
 import type { Entry, Index } from '../../core/types.ts';
 import {
@@ -11,6 +11,7 @@ import {
   type VerifiedCopy,
 } from '../../host/copy-reading.ts';
 import { RaftError } from '../../errors.ts';
+import { deleteStored } from '../../host/delete-stored.ts';
 import type { OpeningGroup } from '../../host/feature.ts';
 import { copiedFrom, type Generation, signedGroup } from '../../identity/group-generation.ts';
 import type { HostSigner } from '../../identity/host-keys.ts';
@@ -129,6 +130,32 @@ export class CopyAccess implements CopyVerifier {
     const holder = known ?? (await inspect(database, this.#signer, copy, await readCopyLog(database, copy))).holder;
     this.#holders.set(copy.group, holder);
     return holder;
+  }
+}
+
+/**
+ * Completes a change of account for the copies from before 1.0, which name their user only in their log. They are still
+ * there if the previous user has forgotten the group. A member that was opened before is no change of account.
+ * @throws RaftError STORAGE_FAILED
+ */
+export async function deleteOldCopiesOfOthers({ record, platform }: OpeningGroup, signer: HostSigner): Promise<void> {
+  if (record.account === undefined || record.usedAt !== undefined) return;
+  const { database } = platform;
+  for (const copy of await database.groups()) {
+    if (copy.origin?.group !== record.group || copy.replaced) continue;
+    const account = await accountInLog(database, signer, copy);
+    if (account !== undefined && account !== record.account) await deleteStored(platform, 'accountChange', copy.group);
+  }
+}
+
+/** Resolves with undefined if the log shows no account, or cannot be read. Such a copy opens for no account. */
+async function accountInLog(database: Database, signer: HostSigner, copy: GroupRecord): Promise<PersonId | undefined> {
+  try {
+    const { holder } = await inspect(database, signer, copy, await readCopyLog(database, copy));
+    return holder === 'unknown' ? undefined : holder.account;
+  } catch (error) {
+    if (error instanceof RaftError && error.code === 'STORAGE_FAILED') throw error;
+    return undefined;
   }
 }
 

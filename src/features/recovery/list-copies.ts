@@ -14,20 +14,27 @@ export async function listCopies(context: FeatureContext): Promise<readonly Grou
   const { platform, record, replicas } = context;
   replicas.checkOpen();
   const records = await platform.database.groups();
-  const { retainedLogs = [] } = records.find(({ group }) => group === record.group) ?? {};
+  const { retainedLogs = [], store } = records.find(({ group }) => group === record.group) ?? {};
   // Such a log may turn out to have nothing that the group lacks.
   const awaitsComparison = ({ group, lost }: GroupRecord): boolean =>
     lost === undefined && retainedLogs.some((log) => log.group === group);
   const copies = records.filter((copy) => copy.origin?.group === record.group && !awaitsComparison(copy));
   const listed: GroupCopy<never>[] = [];
-  for (const copy of copies) if (await isOwn(context, copy)) listed.push(await describe(context, copy));
+  for (const copy of copies)
+    if (await isOwn(context, copy, store !== undefined)) listed.push(await describe(context, copy));
   return listed;
 }
 
-/** A copy can outlast its group, and so be there when the next user of the browser joins (P25). */
-async function isOwn({ features, record }: FeatureContext, copy: GroupRecord): Promise<boolean> {
+/**
+ * A copy can outlast its group, and so be there when the next user of the browser joins (P46).
+ * @param wasReplaced whether the member has been replaced since the group was stored for this user
+ */
+async function isOwn({ features, record }: FeatureContext, copy: GroupRecord, wasReplaced: boolean): Promise<boolean> {
   const verifier = features.find((feature) => feature.copyVerifier)?.copyVerifier;
-  return verifier ? verifier.isOwn(copy) : copy.replaced?.account === record.account;
+  if (verifier) return verifier.isOwn(copy);
+  if (copy.replaced) return copy.replaced.account === record.account;
+  // Without access control, a copy from before 1.0 names no user. Only a replaced member can have left it.
+  return record.account === undefined || wasReplaced;
 }
 
 async function describe({ platform, machine }: FeatureContext, copy: GroupRecord): Promise<GroupCopy<never>> {

@@ -23,13 +23,21 @@ const releases = [
   ['0.9.0', true],
 ] as const;
 
-test('a copy that 0.9.0 has stored opens for its own user, and only for her', () =>
+test('P46 a copy that 0.9.0 has stored opens for its own user, and only for her', () =>
   check({ scenario: 'ownUser', isOld: true }));
 
-test('a new copy opens for its own user, and only for her', fullTier, () =>
+test('P46 a new copy opens for its own user, and only for her', fullTier, () =>
   check({ scenario: 'ownUser', isOld: false }),
 );
 
 test.each(releases)('every copy that %s has stored keeps its state through repeated rollbacks', fullTier, (_, isOld) =>
   check({ scenario: 'repeatedRollbacks', isOld }),
+);
+
+test.each(releases)("P25 the next user's sign-in deletes a forgotten group's copy of %s", fullTier, (_, isOld) =>
+  check({ scenario: 'forgottenGroup', isOld }),
+);
+
+test.each(releases)('P46 without `may`, a copy that %s has stored is offered only to its user', fullTier, (_, isOld) =>
+  check({ scenario: 'withoutRoles', isOld }),
 );

@@ -8,6 +8,7 @@ import type { Group } from '../../../src/group/group.ts';
 import type { Host } from '../../../src/host/host.ts';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
 import type { GroupId } from '../../../src/ids.ts';
+import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import type { GroupRecord } from '../../../src/storage/database.ts';
 import type { SomeGroup, SomeOptions } from '../../../src/sync/context.ts';
@@ -22,18 +23,21 @@ import { SimServer } from '../server.ts';
 import { useGlobals } from '../world/globals.ts';
 import { Network } from '../world/pipes.ts';
 import { SimWebRtc } from '../world/webrtc.ts';
+import { findTexts } from '../../storage/raw-search.ts';
 import { KeptDatabase } from '../../sync/kept-database.ts';
 import { VirtualPages } from '../../sync/virtual-page.ts';
 
 type List = Group<string[], string, null>;
+type Machine = MachineDefinition<string[], string, null>;
 type Options = SyncOptions<string[], string, null>;
 
-const machine = defineMachine({
+const rules = {
   name: 'list',
-  may: 'editor',
   initial: [] as string[],
   apply: (items: string[], item: string) => ({ state: [...items, item], result: null }),
-});
+};
+const withRoles: Machine = defineMachine({ ...rules, may: 'editor' });
+const plain: Machine = defineMachine(rules);
 const lostChanges: NonNullable<Options['lostChanges']> = (state, lost) =>
   lost.filter((item) => !state.includes(item)).map((item) => ({ command: item, label: item, isDoubtful: false }));
 
@@ -65,9 +69,11 @@ class Site {
   readonly #network: Network;
   readonly #webRtc: SimWebRtc;
   readonly #server: SimServer;
+  readonly #machine: Machine;
   id = '' as GroupId;
 
-  constructor() {
+  constructor(machine: Machine) {
+    this.#machine = machine;
     useGlobals(this.#scheduler, new Dice(1, 0));
     this.#network = new Network(this.#scheduler, new Dice(1, 1));
     this.#webRtc = new SimWebRtc(this.#network);
@@ -87,7 +93,7 @@ class Site {
     const start = async (): Promise<void> => {
       await this.#server.untilServing();
       await this.#server.serving?.request(async (backend) => {
-        await using group = await backend.open({ name: 'list', machine });
+        await using group = await backend.open({ name: 'list', machine: this.#machine });
         this.id = group.id;
       });
       await act(await this.computer());
@@ -120,7 +126,7 @@ class Site {
     user: string,
     act: (group: List, clock: ProcessClock) => Promise<Value>,
   ): Promise<Value> {
-    const options = { machine, outbox: true, server: this.#server.addressOf('list'), token: () => user };
+    const options = { machine: this.#machine, outbox: true, server: this.#server.addressOf('list'), token: () => user };
     const result = await this.inTab(computer, async (host, clock) => {
       const opening = enterRoom(
         options,
@@ -163,7 +169,7 @@ class Site {
   /** Opens a copy as `openGroup` does. Resolves with its state, or the code of the error. */
   read(computer: Computer, { group: id }: GroupRecord): Promise<unknown> {
     const read = async (host: Host): Promise<unknown> => {
-      const copy = await host.open(machine, computer.stores.groups.get(id) ?? assert.fail('the copy is gone'));
+      const copy = await host.open(this.#machine, computer.stores.groups.get(id) ?? assert.fail('the copy is gone'));
       return (await copy.read()).value;
     };
     return this.inTab(computer, read).catch((error: unknown) => (error instanceof RaftError ? error.code : error));
@@ -225,16 +231,44 @@ async function repeatedRollbacks(site: Site, computer: Computer, isOld: boolean)
   await returnTo(monday, ['Monday', 'Wednesday', 'Friday'], 'Saturday');
 }
 
-const scenarios = { ownUser, repeatedRollbacks };
+async function forgottenGroup(site: Site, computer: Computer, isOld: boolean): Promise<void> {
+  const early = await site.write(computer, 'ann', 'early');
+  await site.write(computer, 'ann', 'lost with the rollback');
+  await site.rollBack(early);
+  await site.write(computer, 'ann');
+  if (isOld) computer.asReleased();
+  const copiesAfterSignIn = async (user: string): Promise<number> => {
+    await site.inTab(computer, (host) => host.forget(site.id));
+    await site.write(computer, user);
+    return computer.copies.length;
+  };
+  assert.equal(await copiesAfterSignIn('ann'), 1);
+  assert.notDeepEqual(findTexts(computer.stores.disks, ['lost with the rollback']), []);
+  assert.equal(await copiesAfterSignIn('ben'), 0);
+  assert.deepEqual(findTexts(computer.stores.disks, ['lost with the rollback']), []);
+}
+
+async function withoutRoles(site: Site, computer: Computer, isOld: boolean): Promise<void> {
+  const early = await site.write(computer, 'ann', 'early');
+  await site.write(computer, 'ann', 'late');
+  await site.rollBack(early);
+  await site.write(computer, 'ann');
+  if (isOld) computer.asReleased();
+  assert.deepEqual(labelsOf(await site.offers(computer, 'ann')), [['late']]);
+  await site.inTab(computer, (host) => host.forget(site.id));
+  assert.deepEqual(await site.offers(computer, 'ben'), []);
+}
+
+const scenarios = { ownUser, repeatedRollbacks, forgottenGroup, withoutRoles };
 
 export interface Run {
-  readonly scenario: 'ownUser' | 'repeatedRollbacks';
+  readonly scenario: 'ownUser' | 'repeatedRollbacks' | 'forgottenGroup' | 'withoutRoles';
   /** Whether the copies are stored as by 0.9.0. */
   readonly isOld: boolean;
 }
 
 parentPort?.on('message', ({ scenario, isOld }: Run) => {
-  const site = new Site();
+  const site = new Site(scenario === 'withoutRoles' ? plain : withRoles);
   site
     .play((computer) => scenarios[scenario](site, computer, isOld))
     .then(
