@@ -48,6 +48,7 @@ test.each<[string, Race]>([
   ["the next user's call succeeds while the previous user's call stores the group", 'simultaneousAnswers'],
   ['a frozen tab of the previous user cannot leave a command for the next user to send', 'frozenTab'],
   ["openGroup refuses the previous user's store after the browser has moved", 'interruptedSignIn'],
+  ['openGroup returns a halted group, whose user it cannot check', 'haltedPage'],
 ])('%s', async (_title, race) => {
   const { faults, story } = await runner.run(1, race);
   expect(faults, story.join('\n')).toEqual([]);

@@ -65,8 +65,12 @@ export class AccountBinding implements GroupFeature {
     };
     // Both steps are deferred, because the member may be in mid-step.
     platform.clock.defer(() => {
-      if (replicas.isStopped()) return;
-      replicas.networked.member.read(({ kind }) => platform.clock.defer(() => decide(kind === 'ready')));
+      try {
+        replicas.networked.member.read(({ kind }) => platform.clock.defer(() => decide(kind === 'ready')));
+      } catch {
+        // A member that has halted or stopped has no current state, and accepts no command.
+        decide(false);
+      }
     });
   }
 

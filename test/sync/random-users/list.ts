@@ -31,3 +31,13 @@ export const list: MachineDefinition<ListState, ListCommand, null> = defineMachi
   initial: { isOpen: true, items: [] },
   apply: (state, command, { author }) => ({ state: next(state, command, author.id), result: null }),
 });
+
+const overflow = (depth: number): number => overflow(depth + 1) + 1;
+
+/** Halts its member at the first command, because a stack overflow depends on the browser. */
+export const haltingList: typeof list = defineMachine<ListState, ListCommand, null>({
+  name: 'list',
+  may: 'editor',
+  initial: { isOpen: true, items: [] },
+  apply: (state) => ({ state: { ...state, isOpen: overflow(0) > 0 }, result: null }),
+});

@@ -6,7 +6,13 @@ import type { Tab } from './tab.ts';
 import { UserActions } from './user-actions.ts';
 import type { World } from './world.ts';
 
-export type Race = 'overtakenCall' | 'lateAnswer' | 'simultaneousAnswers' | 'frozenTab' | 'interruptedSignIn';
+export type Race =
+  | 'overtakenCall'
+  | 'lateAnswer'
+  | 'simultaneousAnswers'
+  | 'frozenTab'
+  | 'interruptedSignIn'
+  | 'haltedPage';
 
 const nextUser = 'user-3-';
 
@@ -102,6 +108,20 @@ class SignInRaces implements Record<Race, () => Promise<void>> {
       );
     assert.match(outcome, /another user has signed in/);
     await this.#open();
+  }
+
+  async haltedPage(): Promise<void> {
+    const { site } = this.#world;
+    const tab = await this.#open();
+    await this.#actions.submit(tab);
+    await this.#until(() => tab.list?.group.state.items.length === 1);
+    await tab.close();
+    const options = { id: site.id, server: site.address, token: () => this.#profile.user };
+    const halt = await this.#world.newTab(this.#profile).run(async ({ openGroup, haltingList }) => {
+      const group = await openGroup({ ...options, machine: haltingList });
+      return group.status().member.halted?.code;
+    });
+    assert.equal(halt, 'MACHINE_EXHAUSTED');
   }
 
   #changeUser(): void {
