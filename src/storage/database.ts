@@ -187,7 +187,7 @@ export const storeOf = ({ group, store = group }: Pick<GroupRecord, 'group' | 's
 /** The fields of a `GroupRecord` to update. */
 export type GroupChange = Partial<Omit<GroupRecord, 'group'>>;
 
-/** All that a store has, except for its outbox. @internal */
+/** All that a store has, except for its outbox. */
 export interface WholeLog {
   readonly state: PersistentState;
   readonly read: (offset: number, length: number) => Promise<Uint8Array>;
