@@ -61,6 +61,8 @@ function upFront(graph: PluginContext): Modules {
  */
 const entriesOfChunks: Readonly<Record<string, readonly string[]>> = {
   common: ['src/machines/index.ts'],
+  // The bindings import this page's code, and servers import their chunk.
+  'kept-text': ['src/browser/kept-text.ts'],
   // `useSyncStatus` imports much more than the machines do. In `common`, that would become a request of its own.
   bindings: ['src/react/index.ts', 'src/svelte/index.ts', 'src/vue/index.ts'],
   raft: ['src/core/index.ts'],
