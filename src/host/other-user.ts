@@ -7,14 +7,16 @@ export function hasOtherUser(stored: GroupRecord, opened: Pick<GroupRecord, 'acc
   return opened.account !== undefined && stored.account !== opened.account;
 }
 
+const otherUserMessage =
+  'another user has signed in on this browser, or nobody is signed in: open the group again with openRoom';
+
 export const otherUserError = (): RaftError =>
-  new RaftError(
-    'NOT_ALLOWED',
-    'another user has signed in on this browser, or nobody is signed in: open the group again with openRoom',
-    {
-      userMessage: 'Someone else has signed in on this device. Reload the page to continue.',
-    },
-  );
+  new RaftError('NOT_ALLOWED', otherUserMessage, {
+    userMessage: 'Someone else has signed in on this device. Reload the page to continue.',
+  });
+
+export const isOtherUserError = (error: unknown): boolean =>
+  error instanceof RaftError && error.message === otherUserMessage;
 
 const lostRaces = new WeakSet<object>();
 

@@ -44,6 +44,8 @@ test.each(seeds)('each deletion deletes what it promises, and no more: seed %i',
 
 test.each<[string, Race]>([
   ['a call that the next sign-in has overtaken does not return the group', 'overtakenCall'],
+  ["the next user's call succeeds if the previous user's request reaches the server later", 'lateRequest'],
+  ['an overtaken call with a token of its own does not take the browser back', 'ownToken'],
   ["a late answer for the previous user does not delete the next user's data", 'lateAnswer'],
   ["the next user's call succeeds while the previous user's call stores the group", 'simultaneousAnswers'],
   ['a frozen tab of the previous user cannot leave a command for the next user to send', 'frozenTab'],

@@ -12,7 +12,7 @@ import type { AnyGroup } from '../../host/feature.ts';
 import type { OpenRequest } from '../../host/group-opener.ts';
 import { type Host, openRequest, typed } from '../../host/host.ts';
 import type { AccountRoomOptions, SearchHooks } from '../../host/named-room.ts';
-import { isStoreChanged, otherUserError } from '../../host/other-user.ts';
+import { isOtherUserError, isStoreChanged, otherUserError } from '../../host/other-user.ts';
 import { waitForState } from '../../host/public-api.ts';
 import { derive } from '../../identity/crypto.ts';
 import { hostSigner } from '../../identity/host-keys.ts';
@@ -114,13 +114,17 @@ interface AccountRoomInit {
 
 class AccountRoom {
   readonly #init: AccountRoomInit;
-  #wasAdmitted = false;
+  /** The user whom the server has admitted in the current attempt. */
+  #admitted: PersonId | null = null;
 
   constructor(init: AccountRoomInit) {
     this.#init = init;
   }
 
-  /** Signs in again if the group refuses an admitted device, for example after a rollback has lost its admission. */
+  /**
+   * Signs in again if the group refuses an admitted device: a rollback may have lost its admission, or a late request
+   * of the previous user may have moved the browser back.
+   */
   async open(search: Search): Promise<AnyGroup> {
     const { target, signal } = this.#init;
     const backoff = newBackoff(target.clock);
@@ -128,15 +132,30 @@ class AccountRoom {
       try {
         return await this.#openOnce(search);
       } catch (error) {
-        if (!this.#wasAdmitted || !isDeviceRefused(error) || attempts === maxSignIns) throw error;
+        const user = this.#admitted;
+        const hasMoved = isOtherUserError(error);
+        if (user === null || attempts === maxSignIns || !(hasMoved || isDeviceRefused(error))) throw error;
+        await unlessAborted(signal, pause(target.clock, backoff.next()));
+        if (hasMoved) await this.#checkStillCurrent(user);
       }
-      await unlessAborted(signal, pause(target.clock, backoff.next()));
     }
+  }
+
+  /**
+   * Keeps the previous user's call from taking the browser back. The server alone cannot tell, because each tab may
+   * have a token of its own, so the store must not have passed to another user either.
+   * @throws RaftError NOT_ALLOWED
+   */
+  async #checkStillCurrent(user: PersonId): Promise<void> {
+    const { host, room } = this.#init;
+    await this.#confirm(user);
+    const isOfOther = (record: GroupRecord): boolean => record.room === room && (record.account ?? user) !== user;
+    if ((await host.groups()).some(isOfOther)) throw otherUserError();
   }
 
   async #openOnce(search: Search): Promise<AnyGroup> {
     const { host, request, room, call, signal } = this.#init;
-    this.#wasAdmitted = false;
+    this.#admitted = null;
     const records = await host.groups();
     // The backend may have deleted the namespace's group and created another one.
     const [stored] = records
@@ -255,7 +274,7 @@ class AccountRoom {
     if ((call.id ?? grant.group) !== grant.group) {
       throw new RaftError('NO_SUCH_GROUP', `the group of the namespace "${target.name}" has another id than \`id\``);
     }
-    this.#wasAdmitted = true;
+    this.#admitted = user;
     // The namespace may have had another group when the previous user was here.
     for (const { group, room: ofRecord, account = user } of await host.groups()) {
       if (ofRecord === room && account !== user && group !== grant.group) await this.#tryToDelete(group);

@@ -8,6 +8,8 @@ import type { World } from './world.ts';
 
 export type Race =
   | 'overtakenCall'
+  | 'ownToken'
+  | 'lateRequest'
   | 'lateAnswer'
   | 'simultaneousAnswers'
   | 'frozenTab'
@@ -16,7 +18,7 @@ export type Race =
 
 const nextUser = 'user-3-';
 
-/** A tab whose sign-in the server has applied, and whose answer is still in the network. */
+/** A tab whose sign-in, or the server's answer to it, is still in the network. */
 interface SigningIn {
   readonly tab: Tab;
   readonly deliver: () => void;
@@ -46,6 +48,29 @@ class SignInRaces implements Record<Race, () => Promise<void>> {
     previous.deliver();
     await this.#until(() => !previous.tab.isOpening);
     assert.ok(previous.tab.list === null, 'the overtaken call has returned the group');
+    next.deliver();
+    await this.#expectNextUser(next.tab);
+  }
+
+  async ownToken(): Promise<void> {
+    const { user } = this.#profile;
+    const previous = await this.#signIn('answer', () => user);
+    this.#changeUser();
+    const next = await this.#signIn();
+    previous.deliver();
+    await this.#world.scheduler.sleep(100);
+    next.deliver();
+    await this.#until(() => !previous.tab.isOpening);
+    assert.ok(previous.tab.list === null, 'the overtaken call has returned the group');
+    await this.#expectNextUser(next.tab);
+  }
+
+  async lateRequest(): Promise<void> {
+    const previous = await this.#signIn('request');
+    this.#changeUser();
+    const next = await this.#signIn();
+    previous.deliver();
+    await this.#until(() => !previous.tab.isOpening);
     next.deliver();
     await this.#expectNextUser(next.tab);
   }
@@ -135,7 +160,7 @@ class SignInRaces implements Record<Race, () => Promise<void>> {
     return tab;
   }
 
-  async #signIn(): Promise<SigningIn> {
+  async #signIn(delayed: 'request' | 'answer' = 'answer', token?: () => string): Promise<SigningIn> {
     const tab = this.#world.newTab(this.#profile);
     const { process } = tab.window;
     const environment = process.environment ?? assert.fail('a tab has an environment');
@@ -144,12 +169,14 @@ class SignInRaces implements Record<Race, () => Promise<void>> {
       ...environment,
       async fetch(request, signal) {
         process.environment = environment;
+        const hold = (): Promise<void> => new Promise((resolve) => held.push(resolve));
+        if (delayed === 'request') await hold();
         const response = await environment.fetch(request, signal);
-        await new Promise<void>((resolve) => held.push(resolve));
+        if (delayed === 'answer') await hold();
         return response;
       },
     };
-    tab.open();
+    tab.open(token);
     await this.#until(() => held.length > 0);
     return { tab, deliver: () => held.forEach((resolve) => process.later(resolve)) };
   }

@@ -91,10 +91,10 @@ export class Tab {
   }
 
   /** Starts to open the list, unless it is being opened. */
-  open(): void {
+  open(token = (): string => this.profile.user): void {
     if (this.isOpening) return;
     const { ledger, site, settings } = this.#world;
-    const options = { ...settings.opening, server: site.address, token: () => this.profile.user, outbox: true };
+    const options = { ...settings.opening, server: site.address, token, outbox: true };
     this.isOpening = true;
     void this.run(async ({ list, openRoom, trackSync }) => {
       const group = await openRoom({ ...options, machine: list, history: this.hasHistory }).catch((error: unknown) =>
