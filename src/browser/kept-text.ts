@@ -7,6 +7,7 @@
  */
 import type { Deletion } from '../host/stored-places.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
+import type { Stamp } from '../storage/erasure-mark.ts';
 
 /** Web Storage that never throws, and has no fallback. */
 export interface TextStorage {
@@ -29,6 +30,18 @@ const movedMark = 'flotilla.drafts.';
 
 /** The start of the keys of a group's drafts. The starter of 0.8.0 has the same keys. */
 export const draftPrefix = (group: GroupId): string => `draft ${group} `;
+
+/** The key of the latest erasure's cutoff. No draft that is typed afterwards gets an earlier stamp (P45). */
+const cutoffKey = (group: GroupId): string => `flotilla.erased.${group}`;
+
+export function readCutoff(storage: TextStorage, group: GroupId): Stamp {
+  const [, recoveries = 0, index = 0] = /^(\d+) (\d+)$/.exec(storage.get(cutoffKey(group)) ?? '') ?? [];
+  return { recoveries: Number(recoveries), index: Number(index) };
+}
+
+export function writeCutoff(storage: TextStorage, group: GroupId, { recoveries, index }: Stamp): void {
+  storage.set(cutoffKey(group), `${recoveries} ${index}`);
+}
 
 /** Each erases a group's text from this page's memory. */
 export const memoryErasers: Set<(group: GroupId) => void> = /* @__PURE__ */ new Set();
@@ -97,6 +110,7 @@ export function deleteDrafts(places: DraftPlaces, group: GroupId, deletion: Dele
     if (key.startsWith(draftPrefix(group))) localStorage.delete(key);
     else if (/^(refused cards|waiting changes)/.test(key)) deleteStarterItems(localStorage, key, group);
   }
+  localStorage.delete(cutoffKey(group));
   for (const prefix of [firstMark, movedMark]) localStorage.delete(prefix + group);
   if (deletion === 'accountChange') localStorage.set(movedMark + group, 'vacant');
 }

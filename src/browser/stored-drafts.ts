@@ -1,7 +1,8 @@
 /** Lists a group's drafts in `localStorage` for an erasure, which must reach them also without `trackSync`. */
-import type { Platform, StoredDraftItem } from '../host/platform.ts';
-import type { ItemStamp } from '../storage/erasure-mark.ts';
-import { draftPrefix, markKeyOf, type TextStorage } from './kept-text.ts';
+import type { StoredDraftItem, StoredDrafts } from '../host/platform.ts';
+import type { GroupId } from '../ids.ts';
+import { isBefore, type ItemStamp } from '../storage/erasure-mark.ts';
+import { draftPrefix, markKeyOf, readCutoff, type TextStorage, writeCutoff } from './kept-text.ts';
 
 function stampIn(json: string | null): ItemStamp | null {
   try {
@@ -13,13 +14,19 @@ function stampIn(json: string | null): ItemStamp | null {
   }
 }
 
-export function storedDraftsIn(storage: Omit<TextStorage, 'set'>): NonNullable<Platform['storedDrafts']> {
-  return (group) => {
-    // Without the mark, such keys belong to the application's own code.
-    if (storage.get(markKeyOf(storage, group)) === null) return [];
-    return storage.keys().flatMap((key): StoredDraftItem[] => {
-      const stamp = key.startsWith(draftPrefix(group)) ? stampIn(storage.get(key)) : null;
-      return stamp === null ? [] : [{ stamp, delete: () => storage.delete(key) }];
-    });
+export function storedDraftsIn(storage: TextStorage): StoredDrafts {
+  // Without the mark, the keys of drafts belong to the application's own code.
+  const isTracked = (group: GroupId): boolean => storage.get(markKeyOf(storage, group)) !== null;
+  return {
+    list(group) {
+      if (!isTracked(group)) return [];
+      return storage.keys().flatMap((key): StoredDraftItem[] => {
+        const stamp = key.startsWith(draftPrefix(group)) ? stampIn(storage.get(key)) : null;
+        return stamp === null ? [] : [{ stamp, delete: () => storage.delete(key) }];
+      });
+    },
+    noteCutoff(group, cutoff) {
+      if (isTracked(group) && isBefore(readCutoff(storage, group), cutoff)) writeCutoff(storage, group, cutoff);
+    },
   };
 }

@@ -8,7 +8,7 @@ import type { StorageUse } from '../storage/browser-quota.ts';
 import type { GroupId, RandomBytes } from '../ids.ts';
 import type { Database, IdleTime } from '../storage/database.ts';
 import type { SharedDatabase } from '../storage/cross-tab-database.ts';
-import type { ItemStamp } from '../storage/erasure-mark.ts';
+import type { ItemStamp, Stamp } from '../storage/erasure-mark.ts';
 import type { Durability } from '../storage/storage.ts';
 import type { PageFacts } from '../transport/messages.ts';
 import type { ConnectorFactory } from '../transport/transport.ts';
@@ -77,6 +77,13 @@ export interface StoredDraftItem {
   delete(): void;
 }
 
+/** The drafts in a page's Web Storage, as an erasure needs them. @internal */
+export interface StoredDrafts {
+  list(group: GroupId): readonly StoredDraftItem[];
+  /** Stores the cutoff beside the drafts, for the tabs that have stopped and therefore miss the erasure. */
+  noteCutoff(group: GroupId, cutoff: Stamp): void;
+}
+
 export interface Platform {
   /** The host's database. Its owner closes it after closing the host. */
   readonly database: Database;
@@ -99,8 +106,8 @@ export interface Platform {
    * @internal
    */
   readonly isOnlyHost?: (() => Promise<boolean>) | undefined;
-  /** Lists a group's drafts, of which an erasure deletes the earlier ones. Omitted in a process. @internal */
-  readonly storedDrafts?: (group: GroupId) => readonly StoredDraftItem[];
+  /** Omitted in a process. @internal */
+  readonly storedDrafts?: StoredDrafts;
   /** Whether `signOut` judges this host's stores, which only a browser offers. */
   readonly hasSignOut?: boolean;
   /** Called for each command proposed on this host, so that a page can request persistent storage once it has data. */

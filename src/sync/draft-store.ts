@@ -2,7 +2,8 @@
  * Stores a group's drafts for `drafts.ts`, each under its own key in `localStorage`. They stay in the page's memory if
  * that fails, or if the application has chosen memory or its own storage.
  */
-import { deleteDrafts, draftPrefix, markKeyOf } from '../browser/kept-text.ts';
+import { deleteDrafts, draftPrefix, markKeyOf, readCutoff } from '../browser/kept-text.ts';
+import { isBefore, type Stamp } from '../storage/erasure-mark.ts';
 import type { SyncContext } from './context.ts';
 import type { DraftText } from './types.ts';
 
@@ -40,6 +41,14 @@ export class DraftStore {
   /** Returns a draft's key, which is also the name of its lock. */
   keyOf(id: string): string {
     return this.#prefix + id;
+  }
+
+  /** Returns the stamp for a keystroke. Another tab may have carried out an erasure that this one has missed. */
+  stamp(): Stamp {
+    const { environment, group, host } = this.#context;
+    const own = host.erasures.stamp();
+    const cutoff = this.#usesDisk ? readCutoff(environment.localStorage, group.id) : own;
+    return isBefore(own, cutoff) ? cutoff : own;
   }
 
   ids(): string[] {

@@ -160,16 +160,16 @@ class FieldDrafts implements Drafts {
   #currentOf(field: string): StoredDraft {
     const shown = this.#shown.get(field);
     if (shown !== undefined) return shown;
-    const { environment, host } = this.#context;
+    const { environment } = this.#context;
     const was = this.#valueOf(field) ?? '';
-    return { id: environment.randomId(), field, text: was, was, ...host.erasures.stamp() };
+    return { id: environment.randomId(), field, text: was, was, ...this.#store.stamp() };
   }
 
   #type(field: string, text: unknown): void {
     if (typeof text !== 'string') throw new RaftError('INVALID_ARGUMENT', 'the text of a draft must be a string');
-    const { environment, host } = this.#context;
+    const { environment } = this.#context;
     const { id, was } = this.#currentOf(field);
-    const draft = { id, field, text, was, ...host.erasures.stamp() };
+    const draft = { id, field, text, was, ...this.#store.stamp() };
     if (this.#phase === 'active' && !this.#locks.has(id)) {
       this.#locks.set(id, environment.lock(this.#store.keyOf(id), closingMs));
     }
@@ -279,7 +279,7 @@ class FieldDrafts implements Drafts {
 
   /** Deletes a draft from the disk, but takes no text away from a user who is typing it. */
   #erase(draft: StoredDraft): void {
-    if (this.#typedHere.has(draft.id)) this.#store.moveToMemory({ ...draft, ...this.#context.host.erasures.stamp() });
+    if (this.#typedHere.has(draft.id)) this.#store.moveToMemory({ ...draft, ...this.#store.stamp() });
     else this.#discard(draft);
   }
 

@@ -280,6 +280,18 @@ scenarios.set('an update of the library keeps a copy from before an erasure, unt
   await assertPlaces(world, 'old', []);
 });
 
+scenarios.set('a draft stays if a stopped tab types it after an erasure that it has missed', async (world) => {
+  const backup = await earlyBackup(world);
+  const stopped = await world.open();
+  await world.rollBack(backup);
+  await world.visit(() => world.erase('cy'));
+  assert.equal(stopped.group.status().stopped?.code, 'RECOVERED');
+  await world.in(stopped, () => stopped.sync?.draft('new').type('draft new'));
+  await assertPlaces(world, 'new', ['draft']);
+  await world.visit();
+  await assertPlaces(world, 'new', ['draft']);
+});
+
 parentPort?.postMessage([...scenarios.keys()]);
 parentPort?.on('message', (title: string) => {
   void play(scenarios.get(title) ?? assert.fail(title)).then((failure) => parentPort?.postMessage(failure));

@@ -79,6 +79,7 @@ class PagesBrowser extends Browser {
   protected override createHost({ shared, ...deps }: HostDeps): Host {
     const { stored } = this.pages;
     const storedDrafts = storedDraftsIn({
+      set: (key, value) => Boolean(stored.set(key, value)),
       keys: () => [...stored.keys()],
       get: (key) => stored.get(key) ?? null,
       delete: (key) => void stored.delete(key),

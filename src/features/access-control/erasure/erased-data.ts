@@ -57,7 +57,8 @@ export class ErasedData {
 
   async #deleteDrafts(): Promise<void> {
     const { platform, record, erasures } = this.#context;
-    const erased = () => platform.storedDrafts?.(record.group).filter(({ stamp }) => erasures.covers(stamp)) ?? [];
+    platform.storedDrafts?.noteCutoff(record.group, this.#mark.cutoff);
+    const erased = () => platform.storedDrafts?.list(record.group).filter(({ stamp }) => erasures.covers(stamp)) ?? [];
     if (erased().length === 0) return;
     await this.#reportLoss();
     // The user may have typed meanwhile.
