@@ -5,6 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket as NodeSocket } from 'ws';
 import { invalid } from '../../../src/arguments.ts';
 import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
+import { GroupOpener } from '../../../src/host/group-opener.ts';
 import { Host } from '../../../src/host/host.ts';
 import type { HostId, PersonId } from '../../../src/ids.ts';
 import type * as Machine from '../../../src/machine/replicated-machine.ts';
@@ -100,10 +101,12 @@ test('rejects with CLOSED if the host closes while it waits for a tab of the pre
   const database = await newBrowser();
   (await signIn(server, 'editor:ann', { database })).close();
   // Node has no other tab that could hold the store.
-  const forget = vi.spyOn(Host.prototype, 'forget').mockImplementationOnce(function (this: Host) {
-    this.close();
+  const groups = vi.spyOn(Host.prototype, 'groups');
+  const forget = vi.spyOn(GroupOpener.prototype, 'forget').mockImplementationOnce(() => {
+    (groups.mock.contexts.at(-1) as Host).close();
     return Promise.reject(invalid('the group is open in another tab'));
   });
+  onTestFinished(() => groups.mockRestore());
   onTestFinished(() => forget.mockRestore());
   const failed = vi.fn();
   signIn(server, 'editor:ben', { database }).catch(failed);
