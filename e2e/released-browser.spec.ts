@@ -90,9 +90,13 @@ for (const kind of ['anonymous', 'accounts'] as const) {
     server.attach(site.http);
     const saved = ['Early text of Cy', 'Early text of Ann', 'After', 'Queued'];
     await expect.poll(() => textsIn(page)).toEqual(saved);
-    // A waiting change is sent once the group has the second version, which the backend must run first.
-    if (kind === 'accounts') (await server.open({ name: kind, machine: guestListsBy(defineMachine, true)[1] })).close();
-    await page.evaluate(() => group.upgrade({ timeoutMs: Infinity }));
+    // A waiting change is sent once the group has the second version. With accounts, only the backend may upgrade.
+    if (kind === 'accounts') {
+      await using backend = await server.open({ name: kind, machine: guestListsBy(defineMachine, true)[1] });
+      await backend.upgrade({ timeoutMs: Infinity });
+    } else {
+      await page.evaluate(() => group.upgrade({ timeoutMs: Infinity }));
+    }
     await expect.poll(() => textsIn(page)).toEqual([...saved, 'Waiting']);
     await page.evaluate(async () => {
       const refused = sync.getSnapshot().notices.find(({ quote }) => quote === 'Refused');
