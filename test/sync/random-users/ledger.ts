@@ -34,6 +34,7 @@ interface Writer {
   readonly name: string;
   readonly profile: BrowserProfile;
   readonly user: string | null;
+  readonly endedAt: number;
 }
 
 export interface Written {
