@@ -39,7 +39,7 @@ async function closeFrame(page: Page, name: string): Promise<void> {
 
 const heldLocks = (page: Page): Promise<unknown> => page.evaluate(async () => (await navigator.locks.query()).held);
 
-test('a closed frame keeps its store from other tabs, also after a reload', async ({ openTab, harness }) => {
+test('a closed frame keeps its store from other tabs, also after a reload @long', async ({ openTab, harness }) => {
   const page = await openTab(pageAt(harness));
   const a = await openFrame(page, 'a');
   const b = await openFrame(page, 'b');

@@ -66,7 +66,7 @@ test('cards move by mouse, keyboard and touch, and a full column returns them', 
   await expect(ann.getByLabel('New card in Doing')).toHaveValue('Sail');
 });
 
-test('a keyboard drag announces each place, stops in an empty column, and passes axe', async ({ visit }) => {
+test('a keyboard drag announces each place, stops in an empty column, and passes axe @long', async ({ visit }) => {
   const ann = await visit('Ann');
   await add(ann, 'To do', 'Pack', 'Cook');
   await add(ann, 'Done', 'Shop');

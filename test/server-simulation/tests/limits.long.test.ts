@@ -40,7 +40,7 @@ test.each<Partial<LimitsRun>>(
   expect(await errorOf({ script: 'nearlyFull', settings, ...run })).toBeNull();
 });
 
-test('K13 boards that share a limit are uploaded only when they may have outgrown it together', async () => {
+test('K13 boards that share a limit are uploaded only when they may have outgrown it together', fullTier, async () => {
   expect(await errorOf({ script: 'together', settings: { maxGroupBytes: 1e6, sharesSizeLimit: true } })).toBeNull();
 });
 

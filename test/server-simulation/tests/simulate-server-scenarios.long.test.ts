@@ -53,11 +53,11 @@ test.each([networkScenarios, accessScenarios].flatMap((table) => someOf(Object.k
 );
 
 // These seeds have accounts: with hibernation, on a directory, and on several processes.
-test.each(Object.keys(namespaceScenarios))('%s', slow, (scenario) =>
+test.each(someOf(Object.keys(namespaceScenarios)))('%s', slow, (scenario) =>
   expectNoViolation(scenario, [4_250_000_000, 4_100_000_000, 4_200_000_004]),
 );
 
-test.each(Object.keys(overloadScenarios))('H12 H13 overload: %s', slow, (scenario) =>
+test.each(someOf(Object.keys(overloadScenarios)))('H12 H13 overload: %s', slow, (scenario) =>
   expectNoViolation(scenario, [1, 4_200_000_004, 4_250_000_000]),
 );
 
@@ -90,7 +90,7 @@ test.each(someOf(Object.keys(presenceScenarios)))('U1 U2 U3 presence: %s', slow,
   expectNoViolation(scenario, [4_100_000_002, 4_200_000_004, 4_250_000_004]),
 );
 
-test.each(Object.keys(clusterScenarios))('H10 H11 %s', slow, (scenario) =>
+test.each(someOf(Object.keys(clusterScenarios)))('H10 H11 %s', slow, (scenario) =>
   expectNoViolation(scenario, [4_200_000_001]),
 );
 
@@ -110,7 +110,7 @@ test.each(someOf(Object.keys(dueScenarios)))('H15 H16 without a visitor, a sched
 );
 
 // These seeds have a feed, with a directory, a cluster and hibernation.
-test.each(Object.keys(feedScenarios))('%s', slow, (scenario) =>
+test.each(someOf(Object.keys(feedScenarios)))('%s', slow, (scenario) =>
   expectNoViolation(scenario, [4_000_000_006, 4_200_000_001, 4_250_000_002]),
 );
 
