@@ -11,7 +11,7 @@ const section = /^## Test a deployment$.*?^## /ms.exec(guide)?.[0] ?? '';
 const [commands = '', configuration = '', spec = ''] = [...section.matchAll(/```\w+\n(.*?)```/gs)].map(
   ([, code]) => code,
 );
-const [buildOld = '', release = '', buildNew = ''] = commands.split('\n').map((line) => line.replace(/ *#.*/, ''));
+const [buildOld = '', release = '', buildNew = ''] = commands.split('\n');
 
 let project: CreatedProject;
 const pathOf = (file: string): string => join(project.folder, file);
