@@ -1,9 +1,12 @@
 /**
  * `npm run check:words`: checks the prose of the repository. It fails when a comment or a page names a file that does
- * not exist, and when a comment is wider than 120 columns, which the formatter does not check.
+ * not exist, when a comment is wider than 120 columns, which the formatter does not check, and when a shell block has a
+ * comment.
  */
+import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { shellComments } from './docs/shell-comments.ts';
 
 const comment = /\/\*[\s\S]*?\*\/|(?<=^|\s)\/\/.*$/gm;
 /** The end of a path is enough: comments and pages write `core/log.ts`, or `log.ts`. */
@@ -60,5 +63,14 @@ for (const path of [...sources, ...pages]) {
       continue;
     process.exitCode = 1;
     console.error(`${path} names ${named}, which does not exist`);
+  }
+}
+
+// This includes the READMEs of the examples and templates, which `flotilla create` copies.
+const markdown = execFileSync('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard', '*.md']);
+for (const path of String(markdown).split('\0').filter(existsSync)) {
+  for (const line of shellComments(readFileSync(path, 'utf8'))) {
+    process.exitCode = 1;
+    console.error(`${path} has a comment in a shell block. Move it into the prose or a table: ${line}`);
   }
 }

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join, posix } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { shellComments } from '../../scripts/docs/shell-comments.ts';
 import { findLibrary, listExamples, packLibrary } from '../../toolkit/bin/create/library.ts';
 import { projectFrom, projectFromTemplate, projectName } from '../../toolkit/bin/create/project-files.ts';
 import { writeProject } from '../../toolkit/bin/create/project-folder.ts';
@@ -132,6 +133,11 @@ describe.each(sources)('a project from the $kind $name', ({ kind, name, origin }
     expect(commands.slice(0, 2)).toEqual(['npm install', expect.stringMatching(/^npm (start|run dev)$/)]);
     const named = matches([...commands, textOf('README.md')].join('\n'), /npm (?:run |(?=start|test))([\w:-]+)/g);
     expect(Object.keys(manifest.scripts)).toEqual(expect.arrayContaining(named));
+  });
+
+  test('has no comment in a shell block', () => {
+    const pages = paths.filter((path) => path.endsWith('.md'));
+    expect(pages.flatMap((path) => shellComments(textOf(path)))).toEqual([]);
   });
 
   test('either has releases, or warns of editing a deployed reducer', () => {
