@@ -1,6 +1,35 @@
 /**
  * Sends a user's changes, and keeps those that fail. A stored change is in one outbox or in one kept row, until it is
  * applied or discarded. This file assembles the parts, and decides when the list is read and worked on.
+ *
+ * A change is in one of five states. The middle three are kept rows, which `KeptRow.review` distinguishes.
+ *
+ * - pending: proposed, and without an outcome. If the group has an outbox, the command is written there.
+ * - unreviewed: it has failed, and has become a row in the write that removed it from the outbox. The application has
+ *   not been asked yet. Its own tab reviews it at once, and any other tab after a second.
+ * - waiting: only an upgrade is missing. The code that the row awaits sends it unasked. Other code lists it as failed.
+ * - failed: listed, until its user retries or discards it.
+ * - taken: a tombstone has replaced the row. That is final for the row's id, so that no two tabs send one row.
+ *
+ * ```text
+ * new        -> pending     `send`. A command that is refused at once returns its error, and is not stored
+ * new        -> waiting     `send`, if only an upgrade is missing or has halted the page, and there is no deadline
+ * new        -> failed      `keep`
+ * pending    -> (applied)   the usual end, which leaves no row of the change
+ * pending    -> unreviewed  the command fails. If that write stores no row, the tab reviews the failure immediately
+ * unreviewed -> waiting     only the group's earlier rules have refused it, and it may be sent later
+ * unreviewed -> failed      any other failure
+ * unreviewed -> taken       the application drops it: `onError` returns false, or `retry` finds it in the state
+ * waiting    -> pending     the upgrade has happened
+ * waiting    -> failed      the upgraded rules refuse it too, or it is unreadable. The application can drop it instead
+ * failed     -> pending     its user retries it. If the retry is refused at once, the change stays failed
+ * failed     -> waiting     a retry lacks only an upgrade
+ * any row    -> taken       its user discards it, a retry finds it in the state, or an erasure covers it
+ * ```
+ *
+ * A change that becomes pending again takes its row in the write that adds it to the outbox. Without an outbox, the row
+ * is taken first, so a crash can lose the change, but cannot repeat it. `sendOnce` begins like a retry. A row with the
+ * fate `result` is no change, but a notice of `onResult`.
  */
 import { callOptions, flag, milliseconds } from '../arguments.ts';
 import { pause } from '../clock.ts';
