@@ -1,5 +1,5 @@
 /**
- * Bundles the worker and the page of the random test. Each tab evaluates the page's bundle anew, and so has its own
+ * Bundles the worker and the page of the random test. Each tab evaluates the page's bundle again, and so has its own
  * instance of the modules that keep a page's state. The other modules exist once, in the worker, which is
  * faster. In a bundle, `import()` also resolves without reading from the disk, which would take real time.
  */

@@ -1,4 +1,4 @@
-/** Runs `fake-indexeddb` in virtual time. Like `useGlobals`, this replaces globals for good. */
+/** Runs `fake-indexeddb` in virtual time. Like `useGlobals`, this replaces globals, and never restores them. */
 import 'fake-indexeddb/auto';
 import type { Scheduler, SimProcess } from '../../../toolkit/world/scheduler.ts';
 
