@@ -32,6 +32,8 @@ export interface VerifiedCopy {
   readonly unverified: readonly Index[];
   /** The user of each authenticated entry, at the time of that entry. */
   readonly authors: ReadonlyMap<Index, CopyAuthor>;
+  /** The entries whose device had been removed before them, so that no member has applied them. */
+  readonly afterRemoval: ReadonlySet<Index>;
   /** Returns the policy with which a replay starts. */
   readonly newPolicy: () => CommandPolicy;
 }

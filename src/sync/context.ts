@@ -32,6 +32,8 @@ export interface CommandOrigin {
   readonly isFromThisBrowser: boolean;
   /** Whether a later rollback has brought it back. */
   readonly isRestored: boolean;
+  /** Whether it reached the log after its author's removal, and so never had an effect. */
+  readonly isAfterRemoval: boolean;
 }
 
 /** What reading a copy has found. */

@@ -104,6 +104,7 @@ export class LostCopy {
     const context = this.#context;
     const { describe, retry } = context.options;
     return this.#listed.commands.flatMap((command, place) => {
+      if (this.content?.origins[place]?.isAfterRemoval === true) return [];
       const label = context.guarded(() => describe?.(command)) ?? context.texts.someChange;
       const isPresent = context.guarded(() => retry?.({ command, text: label }, state)) === null;
       return isPresent ? [] : [{ command, label, isDoubtful: true, ...this.#originOf(place) }];

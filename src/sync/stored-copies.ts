@@ -56,6 +56,7 @@ function originsOf(
       author: verified.authors.get(entry.index) ?? null,
       isFromThisBrowser: !head.isSigned && sessions.has(head.session),
       isRestored: isRestored(local, entry),
+      isAfterRemoval: verified.afterRemoval.has(entry.index),
     };
   });
 }

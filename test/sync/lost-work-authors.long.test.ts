@@ -80,6 +80,29 @@ const labelsOf = (view: TrackedView): string[][] =>
   offersOf(view).map(({ choices = [] }) => choices.map(({ label }) => label));
 const asReleased = ({ replaced: _replaced, ...copy }: GroupRecord): GroupRecord => copy;
 
+test("does not offer a command that reached the log after its author's removal", fullTier, async () => {
+  const { visit } = await dropped(withRoles, async (creator, cy, world) => {
+    // The removal revokes the invite.
+    await cy.open();
+    await cy.write('first');
+    const di = await world.user('di');
+    await di.open();
+    await di.write('early');
+    const removal = creator.group.users.remove(di.group.me?.id ?? expect.fail());
+    const late = di.group.propose('late').catch(() => undefined);
+    await world.tabs.outcome(Promise.all([removal, late]));
+    await world.tabs.pass(3000);
+    di.leave();
+    cy.leave();
+    expect(creator.group.state).not.toContain('late');
+    expect(JSON.stringify(creator.group.control.replica().member.logTail(100))).toContain('late');
+  });
+  expect(labelsOf(await visit())).toEqual([
+    ['last', 'mine'],
+    ['first', 'early', 'hers'],
+  ]);
+});
+
 test('keeps the offers apart between the removal of their user and the stop of her group', fullTier, async () => {
   const { tabs, creator, ann, visit } = await dropped();
   const view = await visit();

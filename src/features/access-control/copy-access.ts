@@ -65,6 +65,7 @@ async function inspect(database: Database, signer: HostSigner, copy: GroupRecord
   const machine = new ReplicatedMachine(statelessMachine, undefined, table);
   if (snapshot !== null) machine.restore(snapshot.sections.slice(0, sharedSections));
   const authors = new Map<Index, CopyAuthor>();
+  const afterRemoval = new Set<Index>();
   const currentHolder = (): Holder | null =>
     table.device(signer.id) === null ? null : { account: table.accountOf(signer.id) ?? undefined };
   let lastHolder = currentHolder();
@@ -73,6 +74,9 @@ async function inspect(database: Database, signer: HostSigner, copy: GroupRecord
     const head = proof === 'none' ? null : headOf(entry);
     const author = head && authorAt(table, deviceOf(head.session), entry.index);
     if (author !== null) authors.set(entry.index, author);
+    // An unverified entry might have readmitted the device.
+    const removedAt = head && unverified.length === 0 ? table.removedAt(deviceOf(head.session)) : null;
+    if (removedAt !== null && removedAt < entry.index) afterRemoval.add(entry.index);
     if (entry.index > (snapshot?.index ?? 0)) machine.apply(entry, proof);
     lastHolder = currentHolder() ?? lastHolder;
   }
@@ -87,7 +91,8 @@ async function inspect(database: Database, signer: HostSigner, copy: GroupRecord
   const fromLog = table.backend === null && !hasUnverifiedSignIn ? { account: undefined } : ofAccounts;
   const holder = copy.replaced ? { account: copy.replaced.account } : fromLog;
   const newPolicy = (): AccessTable => new AccessTable();
-  return { generation, isRepaired: generation !== copy.generation, proofs, unverified, authors, holder, newPolicy };
+  const isRepaired = generation !== copy.generation;
+  return { generation, isRepaired, proofs, unverified, authors, afterRemoval, holder, newPolicy };
 }
 
 /** A member that had no keys yet has left a copy without a generation. Its group's has the same recoveries. */

@@ -1,5 +1,6 @@
 /** P16, P17: a removed browser receives nothing further, and a voter that loses its rights never strands the group. */
 import { describe, expect, test } from 'vitest';
+import { encodeCommand } from '../../../src/machine/log-command.ts';
 import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
 import { openCluster } from '../../../toolkit/testing/index.ts';
 import { Browsers, stopReasonOf, isRunning, type Sayings, sayings } from './browsers.ts';
@@ -26,6 +27,17 @@ async function leaked(browsers: Browsers, owner: Sayings, removed: Sayings, numb
   const log = browsers.memberOf(number).logTail(100);
   return [...log.filter(({ command }) => String(command) === 'secret'), ...(/secret/.exec(presence) ?? [])];
 }
+
+test('P16 the leader admits no command of a browser that it has removed', async () => {
+  const browsers = new Browsers();
+  const [owner, removed] = await settled(browsers, 2);
+  const { signing } = browsers.memberOf(0).policy;
+  const commands = [encodeCommand(sayings, 'late')];
+  expect(signing.admit(removed.memberId, commands)).toBe(0);
+  await browsers.outcome(owner.users.remove(browsers.user(1)));
+  await browsers.until(() => signing.admit(owner.memberId, commands) === 0, 'the removed browser to lose its vote');
+  expect(signing.admit(removed.memberId, commands)).toBeNull();
+});
 
 describe('P16 a removed browser receives no later command or presence', () => {
   test.each([2, 3])('as one of %i voters', async (count) => {

@@ -1,8 +1,8 @@
 /**
  * The leader's last check before it appends commands, in groups with access control and on servers. It holds commands
- * back while a removed browser is still a voter (P16), refuses an incomplete `begin` operation (P15), and adds elapsed
- * time that the group time has missed (C6, P7). None of this changes how entries are applied, so members of every
- * release compute the same state.
+ * back if a removed browser has sent them or is still a voter (P16), refuses an incomplete `begin` operation (P15), and
+ * adds elapsed time that the group time has missed (C6, P7). None of this changes how entries are applied, so members
+ * of every release compute the same state.
  */
 import { membersOf, votersOf } from '../../../core/configuration.ts';
 import type { Raft } from '../../../core/raft.ts';
@@ -36,6 +36,8 @@ export interface CommandGateInit {
 export function admitCommands(init: CommandGateInit, proposer: NodeId, payloads: readonly Uint8Array[]): number | null {
   const { raft, table, peers, missedTime } = init;
   if (votersOf(raft.configuration).some((id) => table.wasRemoved(hostOf(id)))) return null;
+  // Its link stays open for a moment. Its commands would have no effect, but every log would store an erased user's text.
+  if (table.wasRemoved(hostOf(proposer)) && payloads.some((bytes) => operationIn(bytes) === null)) return null;
   if (!table.isEnabled && payloads.some((bytes) => isIncompleteBegin(init, bytes) || isEarlyBegin(init, bytes)))
     return null;
   if (missedTime === undefined) return 0;
