@@ -60,7 +60,9 @@ test("a template of 0f70c17e works with today's package, and keeps the releases 
   vi.stubEnv('FLOTILLA_BUILD', 'production');
   const build = (): Promise<string> => npmIn(project.root, 'exec', '--no', '--', 'vite', 'build');
   await build();
+  // A stale checkout has neither the second release nor the index that names it.
   project.remove('releases/1002-45972e3641');
+  project.remove('releases/index.ts');
   project.edit('src/rules.ts', 'maxSeats = 8', 'maxSeats = 6');
   await npmIn(project.root, 'exec', '--no', '--', 'flotilla', 'release');
   await expect(build()).rejects.toHaveProperty('cause.stderr', expect.stringMatching(/lacks .*: 1002-45972e3641/));
