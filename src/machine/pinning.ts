@@ -57,11 +57,15 @@ function pinnedDateOf(Original: DateConstructor): DateConstructor {
   return Pinned;
 }
 
-/** Replaces a property, and returns the function that restores it. */
-function replace(owner: object, name: string, value: unknown): () => void {
+/**
+ * Replaces a property of a built-in object, and returns the function that restores it.
+ * @throws RaftError MACHINE_EXHAUSTED if the object is frozen
+ */
+export function replace(owner: object, name: string, value: unknown): () => void {
   const before = Reflect.getOwnPropertyDescriptor(owner, name);
   if (!Reflect.defineProperty(owner, name, { value, writable: true, configurable: before?.configurable ?? true })) {
-    const message = 'a `pinned` machine cannot run where `Date` or `Math` is frozen: do not freeze them';
+    const message =
+      'a `pinned` machine cannot run where `Date`, `Math` or another built-in object is frozen: do not freeze them';
     throw Object.defineProperty(new RaftError('MACHINE_EXHAUSTED', message), failureMark, { value: true });
   }
   return () => (before ? Reflect.defineProperty(owner, name, before) : Reflect.deleteProperty(owner, name));
