@@ -52,9 +52,15 @@ export interface MachineOptions<State, Command, Result> {
   /**
    * Makes `Date` and `Math.random` follow from the log entry while a command is applied or predicted, also inside
    * packages and in earlier versions. The clock shows `context.wallTime`, and the numbers are predictable. It does not
-   * cover `initial`, `due`, `crypto` or the time zone. Default: false.
+   * cover `initial`, `due` or `crypto`. For the time zone and the locale, add `utc`. Default: false.
    */
   readonly pinned?: boolean;
+  /**
+   * Makes UTC and `en-US` the default time zone and locale of this version's schema and functions, also inside
+   * packages. An explicit zone or locale still works. It does not cover `initial`, or earlier versions. Add it to a
+   * deployed machine only in a new release, or in a new `version` with `previous`. Requires `pinned`. Default: false.
+   */
+  readonly utc?: boolean;
   /**
    * Returns the next scheduled command and its time, or null if there is none. The group applies it once, with
    * `context.isDue`, when `context.time` has reached `at`. It must be deterministic, and the command must change what

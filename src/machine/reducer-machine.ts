@@ -47,6 +47,7 @@ import {
   encodeBounded,
   sizeOf,
 } from './plain-data.ts';
+import { utcRegion, withRegion } from './region.ts';
 import { isEmptyTag, isFingerprint, type ReleaseClaim, taggedRelease } from './releases/fingerprint.ts';
 import { encodeDue } from './schedule.ts';
 import { sectionsOf, StateReader } from './state-chunks.ts';
@@ -89,6 +90,9 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
     if (previous === undefined && options.revertCommand !== undefined) {
       throw invalid(`\`revertCommand\` of the machine ${name} needs \`previous\`, which applies the reverted commands`);
     }
+    if (options.utc === true && options.pinned !== true) {
+      throw invalid(`\`utc\` of the machine ${name} needs \`pinned: true\``);
+    }
     if (may !== undefined) {
       this.hasPeople = (running) => running >= version || previous?.hasPeople?.(running) === true;
     } else if (previous?.hasPeople !== undefined) {
@@ -124,13 +128,26 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
   }
 
   get may(): May<State, Command> | undefined {
-    return this.#options.may;
+    const { may } = this.#options;
+    return typeof may === 'function' && this.isUtc ? (...given) => this.inRegion(() => may(...given)) : may;
   }
 
   apply(state: State, command: Command, context: ApplyContext): Applied<State, Result> {
+    const apply = (): Applied<State, Result> => this.inRegion(() => this.#options.apply(state, command, context));
     // A test can call the reducer without a context, or with a part of one.
-    if (!this.isPinned || !('wallTime' in Object(context))) return this.#options.apply(state, command, context);
-    return withPins(context, () => this.#options.apply(state, command, context));
+    return this.isPinned && 'wallTime' in Object(context) ? withPins(context, apply) : apply();
+  }
+
+  get isUtc(): boolean {
+    return this.#options.utc === true;
+  }
+
+  /**
+   * Runs code of this version, in UTC if it has that option. The action must not run the code of another version,
+   * because the option is not inherited.
+   */
+  inRegion<Value>(action: () => Value): Value {
+    return this.isUtc ? withRegion(utcRegion, action) : action();
   }
 
   get isPinned(): boolean {
@@ -158,7 +175,7 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
   }
 
   dueIn(state: State, version: number): Due<Uint8Array> | null {
-    const due = this.#options.due?.(state, version);
+    const due = this.inRegion(() => this.#options.due?.(state, version));
     const encoded = (): Due<Uint8Array> | null => encodeDue<unknown>(due, (command) => this.encode(command));
     // Every member runs the schema on this command before it has an entry, so the clock shows its due time.
     return due && this.isPinned ? withPins({ index: 0, wallTime: due.at }, encoded) : encoded();
@@ -167,11 +184,13 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
   validate(command: unknown): Command {
     const { command: schema } = this.#options;
     if (schema === undefined) return command as Command;
-    const parsed = parse(schema, command);
-    // Every member validates the schema's output again when it applies the command. Fail now, at the proposer, if that
-    // would change it.
-    if (parsed !== command) parseUnchanged(schema, parsed);
-    return parsed;
+    return this.inRegion(() => {
+      const parsed = parse(schema, command);
+      // Every member validates the schema's output again when it applies the command. Fail now, at the proposer, if
+      // that would change it.
+      if (parsed !== command) parseUnchanged(schema, parsed);
+      return parsed;
+    });
   }
 
   encode(command: unknown): Uint8Array {
@@ -183,7 +202,7 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
     if (machine !== this) return machine.decode(body) as Command;
     const { command: schema } = this.#options;
     const command = decodeBounded(body);
-    return schema === undefined ? (command as Command) : parseUnchanged(schema, command);
+    return schema === undefined ? (command as Command) : this.inRegion(() => parseUnchanged(schema, command));
   }
 
   decodeResult(value: Uint8Array): Result {
@@ -218,7 +237,7 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
       return chain(previous.#migrationFrom(from), this.#migrationFrom(previous.version));
     }
     const { migrateCommand, migrate } = this.#options;
-    if (migrateCommand !== undefined) return toConversion<unknown>(migrateCommand, from);
+    if (migrateCommand !== undefined) return this.#conversionWith(migrateCommand, from);
     // Without `previous` and `migrate`, `apply` is documented to handle the commands of earlier versions.
     if (previous === null) return migrate === undefined ? (command) => command : null;
     return previous.version === from ? this.#identityConversion(previous, this) : null;
@@ -233,9 +252,13 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
     if (previous === null) return null;
     const { revertCommand } = this.#options as AnyOptions<unknown, unknown, unknown>;
     const step = revertCommand
-      ? toConversion(revertCommand, previous.version)
+      ? this.#conversionWith(revertCommand, previous.version)
       : this.#identityConversion(previous, previous);
     return previous.version === to ? step : chain(step, previous.#reversionTo(to));
+  }
+
+  #conversionWith(convert: (command: unknown, version: number) => unknown, version: number): Conversion {
+    return toConversion<unknown>((...given) => this.inRegion(() => convert(...given)), version);
   }
 
   /**
@@ -253,7 +276,7 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
     const { command: schema } = target.#options;
     if (own.migrateCommand !== undefined || own.revertCommand !== undefined) return null;
     if (own.apply !== earlier.apply && (own.command === undefined || earlier.command === undefined)) return null;
-    return (command) => (schema === undefined ? command : parseUnchanged(schema, command));
+    return (command) => (schema === undefined ? command : target.inRegion(() => parseUnchanged(schema, command)));
   }
 
   /** Migrates a state from version `from` to this version, through each version in between. */
@@ -262,7 +285,8 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
     const previous = this.#previous;
     if (previous !== null && previous.version > from)
       return this.migrate(previous.migrate(state, from), previous.version);
-    return this.#options.migrate === undefined ? (state as State) : this.canonical(this.#options.migrate(state, from));
+    if (this.#options.migrate === undefined) return state as State;
+    return this.inRegion(() => this.canonical(this.#options.migrate?.(state, from) as State));
   }
 
   create(version: number): ReducerInstance<State, Command, Result> {
@@ -351,7 +375,7 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   apply(body: Uint8Array, context: ApplyContext): CommandResult<Result> {
     const pinning = this.#newest.pinningOf(this.form);
     if (pinning === 'none') return this.#applyChecked(body, context);
-    const apply = (): CommandResult<Result> => this.#applyChecked(body, context);
+    const apply = (): CommandResult<Result> => this.#running.inRegion(() => this.#applyChecked(body, context));
     if (pinning === 'own') return withPins(context, apply);
     return withInheritedPins(context, apply, () => this.fork().#apply(body, copyContext(context)));
   }
@@ -438,6 +462,7 @@ export const validateOptions: Validator = callOptions<AnyOptions<unknown, unknow
     ...conversionValidators,
     may: validateMay,
     pinned: flag,
+    utc: flag,
     previous: validatePrevious,
     fingerprint: validator('ten hexadecimal digits', isFingerprint),
     merges: (given, name) => {

@@ -15,6 +15,8 @@ import { type Fingerprint, tagOf, withoutTag, withTag } from './fingerprint.ts';
 export interface Rules extends MachineDefinition<unknown, unknown, unknown> {
   readonly hasSchema: boolean;
   readonly isPinned: boolean;
+  /** Runs code of this release, in UTC if it has that option. */
+  inRegion<Value>(action: () => Value): Value;
   /** Returns a state in canonical form. Throws unless it is plain data. */
   canonical(state: unknown): unknown;
   /** Creates an instance of this version with a canonical state. */
@@ -155,7 +157,8 @@ export class Release {
     let current = state;
     for (const [step, to] of this.#requirePathFrom(base)) {
       if (step.migrate === undefined) continue;
-      current = step.migrate(current, step.previous.version);
+      const before = current;
+      current = to.rules.inRegion(() => step.migrate?.(before, step.previous.version));
       if (current === undefined) throw new Error('`migrate` returned no state');
       current = to.rules.canonical(current);
     }
@@ -176,7 +179,9 @@ export class Release {
 }
 
 function migrateCommand(command: unknown, [step, to]: Edge): unknown {
-  const migrated = step.migrateCommand ? step.migrateCommand(command, step.previous.version) : command;
+  const migrated = to.rules.inRegion(() =>
+    step.migrateCommand ? step.migrateCommand(command, step.previous.version) : command,
+  );
   if (migrated === undefined) throw new Error('`migrateCommand` returned undefined');
   return to.rules.validate(migrated);
 }
@@ -186,10 +191,10 @@ function migrateCommand(command: unknown, [step, to]: Edge): unknown {
  * default value can then be dropped, but a reducer of euros never receives cents.
  */
 function revertCommand(command: unknown, edge: Edge): unknown {
-  const [step] = edge;
+  const [step, from] = edge;
   const { rules, version } = step.previous;
   if (step.revertCommand !== undefined) {
-    const reverted = step.revertCommand(command, version);
+    const reverted = from.rules.inRegion(() => step.revertCommand?.(command, version));
     if (reverted === undefined) throw new Error('`revertCommand` returned undefined');
     return rules.validate(reverted);
   }
