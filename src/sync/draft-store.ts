@@ -72,6 +72,10 @@ export class DraftStore {
     if (this.#usesDisk) this.#context.environment.sessionStorage.set(this.keyOf(id), '');
   }
 
+  unmarkOwn(id: string): void {
+    this.#context.environment.sessionStorage.delete(this.keyOf(id));
+  }
+
   write(draft: StoredDraft): void {
     const { environment, group, host } = this.#context;
     const key = this.keyOf(draft.id);

@@ -3,14 +3,12 @@ import { validateFunction } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
 import { isBefore, noCutoff, type Stamp } from '../storage/erasure-mark.ts';
 import type { Changes, Drafts, Sent, SyncContext } from './context.ts';
+import { DraftLocks } from './draft-locks.ts';
 import { DraftStore, type StoredDraft } from './draft-store.ts';
 import type { PageEvent } from './environment.ts';
 import { blockingError, checksumOf } from './kept-rows.ts';
 import type { Draft, SubmitOptions, Submitted } from './types.ts';
 import { whenUserChanges } from './user-change.ts';
-
-/** How long a page that is closing may need to release its locks. */
-const closingMs = 2000;
 
 interface Field {
   readonly draft: Draft;
@@ -22,7 +20,11 @@ const fieldIsGone = (): RaftError =>
 
 /**
  * A stored draft is free, shown in one tab's field, or being handed over to `Changes`. In the last two states its tab
- * holds a lock on it, which the browser releases when the tab ends. A tab claims free drafts for its vacant fields.
+ * holds a lock on it, which the browser releases when the tab ends. A tab claims the stored drafts for its vacant
+ * fields, and waits for those that are locked. While it is hidden, it claims only its own.
+ *
+ * A tab that had to wait cannot tell whether the holder has closed or is reloading, so it only borrows the draft until
+ * its user comes to it. It gives a borrowed draft up to a tab that had it before, and, while hidden, to any tab.
  */
 class FieldDrafts implements Drafts {
   readonly #context: SyncContext;
@@ -31,7 +33,9 @@ class FieldDrafts implements Drafts {
   readonly #fields = new Map<string, Field>();
   /** By field. The collections below are by id. */
   readonly #shown = new Map<string, StoredDraft>();
-  readonly #locks = new Map<string, Promise<(() => void) | null>>();
+  readonly #locks: DraftLocks;
+  /** Whether each borrowed draft was this tab's own before. */
+  readonly #borrowed = new Map<string, 'own' | 'foreign'>();
   readonly #typedHere = new Set<string>();
   readonly #handovers = new Map<string, 'running' | 'failed'>();
   #phase: 'unused' | 'active' | 'suspended' | 'stopped' = 'unused';
@@ -42,6 +46,10 @@ class FieldDrafts implements Drafts {
     this.#context = context;
     this.#changes = changes;
     this.#store = new DraftStore(context);
+    this.#locks = new DraftLocks(context.environment, (id) => this.#store.keyOf(id), {
+      waits: (id) => this.#askFor(id),
+      granted: (id, hasWaited) => this.#adopt(id, hasWaited),
+    });
     // This comes before the host deletes the stored drafts, of which this tab gets no `storage` event.
     context.host.erasures.subscribe(() => this.#eraseCovered());
     if (context.signal.aborted) this.#stop();
@@ -113,19 +121,33 @@ class FieldDrafts implements Drafts {
 
   #onPageEvent(event: PageEvent): void {
     if (event.kind === 'suspend') {
-      // A page in the back-forward cache must hold no locks.
+      // A page in the back-forward cache must neither hold a lock nor wait for one.
       this.#phase = 'suspended';
       this.#hideAll();
       this.#unlockAll();
     } else if (event.kind === 'resume' || event.kind === 'focus') {
       this.#phase = 'active';
-      // A tab often gets the focus because another one is closing.
-      void this.#restore(event.kind === 'focus' ? closingMs : 0);
-    } else if (event.kind === 'storage' && event.isDeleted) {
-      // Another tab has applied an erasure, or has released a saved draft before its deletion was visible here.
-      const draft = [...this.#shown.values()].find(({ id }) => this.#store.keyOf(id) === event.key);
-      if (draft !== undefined) this.#erase(draft);
+      for (const { id } of this.#shown.values()) this.#locks.keep(id);
+      if (event.kind === 'focus') this.#borrowed.clear();
+      this.#withdrawUnwanted();
+      this.#restoreAgain();
+    } else if (event.kind === 'visibility') {
+      this.#withdrawUnwanted();
+      if (!this.#context.environment.isHidden()) this.#restoreAgain();
+    } else if (event.kind === 'storage') this.#onStored(event.key, event.isDeleted);
+    else if (event.kind === 'note' && event.note.kind === 'draft-wanted' && event.group === this.#context.group.id) {
+      this.#giveWay(event.note.id, event.note.isOwn);
     }
+  }
+
+  /** A lock can arrive before the last writes of its previous holder are visible here. */
+  #onStored(key: string, isDeleted: boolean): void {
+    const shown = [...this.#shown.values()].find(({ id }) => this.#store.keyOf(id) === key);
+    if (isDeleted) this.#withdrawUnwanted();
+    if (shown === undefined) return;
+    // Another tab has saved the draft, or has applied an erasure.
+    if (isDeleted) this.#erase(shown);
+    else if (!this.#typedHere.has(shown.id)) this.#show(shown.field, this.#store.read(shown.id) ?? shown);
   }
 
   get #isSignedOut(): boolean {
@@ -167,12 +189,11 @@ class FieldDrafts implements Drafts {
 
   #type(field: string, text: unknown): void {
     if (typeof text !== 'string') throw new RaftError('INVALID_ARGUMENT', 'the text of a draft must be a string');
-    const { environment } = this.#context;
     const { id, was } = this.#currentOf(field);
     const draft = { id, field, text, was, ...this.#store.stamp() };
-    if (this.#phase === 'active' && !this.#locks.has(id)) {
-      this.#locks.set(id, environment.lock(this.#store.keyOf(id), closingMs));
-    }
+    // The request precedes the write, so it precedes that of any tab that reads the draft.
+    if (this.#phase === 'active') this.#locks.keep(id);
+    this.#borrowed.delete(id);
     if (!this.#isSignedOut) this.#store.write(draft);
     this.#typedHere.add(id);
     this.#show(field, draft);
@@ -245,6 +266,7 @@ class FieldDrafts implements Drafts {
 
   async #handOver(draft: StoredDraft, stored: Promise<boolean>): Promise<void> {
     this.#handovers.set(draft.id, 'running');
+    this.#borrowed.delete(draft.id);
     this.#vacate(draft);
     if (await stored) {
       this.#discard(draft);
@@ -287,6 +309,7 @@ class FieldDrafts implements Drafts {
   #show(field: string, draft: StoredDraft | undefined): void {
     if (draft === undefined) this.#shown.delete(field);
     else this.#shown.set(field, draft);
+    this.#withdrawUnwanted();
     this.#context.changed();
     for (const notify of [...(this.#fields.get(field)?.listeners ?? [])]) this.#context.guarded(notify);
   }
@@ -303,46 +326,89 @@ class FieldDrafts implements Drafts {
   }
 
   #unlock(id: string): void {
-    void this.#locks.get(id)?.then((release) => release?.());
-    this.#locks.delete(id);
+    this.#locks.release(id);
+    this.#borrowed.delete(id);
   }
 
   #unlockAll(): void {
-    for (const id of this.#locks.keys()) this.#unlock(id);
+    this.#locks.releaseAll();
+    this.#borrowed.clear();
   }
 
-  /** Claims the free drafts, first those that this tab had before a reload. */
-  async #restore(waitForOthersMs = 0): Promise<void> {
+  /** Claims the stored drafts, first those that this tab had before a reload. */
+  async #restore(): Promise<void> {
     const ids = this.#store.ids();
     const own = ids.filter((id) => this.#store.isOwn(id));
     const others = ids.filter((id) => !own.includes(id));
-    await Promise.all(own.map((id) => this.#claim(id, closingMs)));
-    await Promise.all(others.map((id) => this.#claim(id, waitForOthersMs)));
+    for (const some of [own, others]) {
+      await Promise.all(some.filter((id) => this.#readIfWanted(id)).map((id) => this.#locks.claim(id)));
+    }
+  }
+
+  /** The user has come to this tab, so a tab that has borrowed a draft may be hidden now. */
+  #restoreAgain(): void {
+    for (const id of this.#locks.claimed) if (this.#locks.isWaitingFor(id)) this.#askFor(id);
+    void this.#restore();
   }
 
   #readIfWanted(id: string): StoredDraft | undefined {
     if (this.#phase !== 'active' || this.#handovers.get(id) === 'running') return undefined;
-    const draft = this.#store.read(id);
-    return draft === undefined || this.#shown.has(draft.field) ? undefined : draft;
+    const isOwn = this.#store.isOwn(id);
+    const draft = isOwn || !this.#context.environment.isHidden() ? this.#store.read(id) : undefined;
+    const shown = draft && this.#shown.get(draft.field);
+    if (shown === undefined) return draft;
+    return isOwn && shown.id !== id && this.#borrowed.get(shown.id) === 'foreign' ? draft : undefined;
   }
 
-  async #claim(id: string, waitMs: number): Promise<void> {
-    if (this.#readIfWanted(id) === undefined) return;
-    const lock = this.#context.environment.lock(this.#store.keyOf(id), waitMs);
-    const release = await lock;
-    if (release === null) return;
+  #withdrawUnwanted(): void {
+    for (const id of this.#locks.claimed) if (this.#readIfWanted(id) === undefined) this.#locks.release(id);
+  }
+
+  #askFor(id: string): void {
+    const { environment, group } = this.#context;
+    environment.broadcast(group.id, { kind: 'draft-wanted', id, isOwn: this.#store.isOwn(id) });
+  }
+
+  /** Lets another tab have a draft that this one has borrowed, or get it first if both wait. */
+  #giveWay(id: string, isOwner: boolean): void {
+    const shown = [...this.#shown.values()].find((draft) => draft.id === id);
+    const isReturned = this.#borrowed.has(id) && (isOwner || this.#context.environment.isHidden());
+    if (shown !== undefined && isReturned) this.#giveUp(shown);
+    else if (isOwner && this.#locks.isWaitingFor(id)) void this.#locks.queue(id);
+  }
+
+  #giveUp(draft: StoredDraft): void {
+    this.#store.unmarkOwn(draft.id);
+    this.#borrowed.delete(draft.id);
+    this.#typedHere.delete(draft.id);
+    // Waiting keeps `#restore` from finding the draft free. The other tab may also end before it gets the lock.
+    void this.#locks.queue(draft.id);
+    this.#vacate(draft);
+  }
+
+  #adopt(id: string, hasWaited: boolean): void {
     this.#applyErasure();
     const draft = this.#readIfWanted(id);
     if (draft === undefined) {
-      release();
+      this.#unlock(id);
       return;
     }
-    this.#locks.set(id, lock);
-    this.#store.markOwn(id);
     // A page can end after it has sent a draft, and before it has deleted it.
-    const isSaved = !this.#isBlocked && !this.#isOrphan(draft) && this.#commandOf(draft) === null;
-    if (isSaved) this.#discard(draft);
-    else this.#show(draft.field, draft);
+    if (!this.#isBlocked && !this.#isOrphan(draft) && this.#commandOf(draft) === null) {
+      this.#discard(draft);
+      return;
+    }
+    const isOwnToCome = (other: string): boolean =>
+      this.#store.isOwn(other) && this.#store.read(other)?.field === draft.field;
+    if (!this.#store.isOwn(id)) {
+      if (hasWaited || this.#locks.claimed.some(isOwnToCome)) this.#borrowed.set(id, 'foreign');
+    } else if (hasWaited) this.#borrowed.set(id, 'own');
+    this.#store.markOwn(id);
+    const displaced = this.#shown.get(draft.field);
+    this.#show(draft.field, draft);
+    if (displaced === undefined) return;
+    this.#store.unmarkOwn(displaced.id);
+    this.#unlock(displaced.id);
   }
 }
 

@@ -8,12 +8,22 @@ import type { DraftText } from './types.ts';
 
 export type { TextStorage };
 
+/** What one tab tells the others about a group. Tabs of 0.9.0 neither send nor read these. */
+export type TabNote =
+  | { readonly kind: 'clock-wanted' }
+  /** How far this computer's clock is ahead of the server's. */
+  | { readonly kind: 'clock'; readonly aheadMs: number }
+  /** The tab waits for a draft's lock. `isOwn` means that it has shown the draft before, as before a reload. */
+  | { readonly kind: 'draft-wanted'; readonly id: string; readonly isOwn: boolean };
+
 export type PageEvent =
   /** `suspend` and `resume` are `pagehide` and `pageshow`. `fields` means that `EditedFields.count` has changed. */
   | { readonly kind: 'visibility' | 'online' | 'focus' | 'suspend' | 'resume' | 'fields' }
   /** Another tab has changed `localStorage`. */
   | { readonly kind: 'storage'; readonly key: string; readonly isDeleted: boolean }
-  /** Another tab has called `broadcast`. */
+  /** Another tab has called `broadcast` with a note. */
+  | { readonly kind: 'note'; readonly group: GroupId; readonly note: TabNote }
+  /** Another tab has called `broadcast` without one. */
   | { readonly kind: 'broadcast'; readonly group: GroupId };
 
 /** The form fields that the user has edited, outside `data-reload-safe`. Their values are never kept. */
@@ -74,10 +84,14 @@ export interface SyncEnvironment {
   randomId(): string;
   /**
    * Requests a lock among this browser's tabs, which a crash releases. Resolves with the function that releases it, or
-   * with null if it is still held after `waitMs`. Without Web Locks, it excludes only callers in this page.
+   * with null once the request is withdrawn. Without Web Locks, it excludes only callers in this page.
+   * @param wait the milliseconds after which to withdraw the request, or a signal that withdraws it
    */
-  lock(name: string, waitMs: number): Promise<(() => void) | null>;
-  /** Tells the other tabs to read a group's kept changes and copies again. Safety never depends on its arrival. */
-  broadcast(group: GroupId): void;
+  lock(name: string, wait: number | AbortSignal): Promise<(() => void) | null>;
+  /**
+   * Sends a note to the other tabs, or else tells them to read a group's kept changes and copies again. Safety never
+   * depends on its arrival.
+   */
+  broadcast(group: GroupId, note?: TabNote): void;
   listen(listener: (event: PageEvent) => void, signal: AbortSignal): void;
 }

@@ -7,12 +7,23 @@ import { type GroupId, isGroupId } from '../ids.ts';
 import { callListener } from '../observable.ts';
 import { systemClock } from '../system-clock.ts';
 import { PageFields } from './edited-fields.ts';
-import type { PageEvent, SyncEnvironment, TextStorage } from './environment.ts';
+import type { PageEvent, SyncEnvironment, TabNote, TextStorage } from './environment.ts';
 import { browserLocks, localLocks } from './page-locks.ts';
 import { createPageMemory } from './page-memory.ts';
 import { pageReloads } from './page-reloads.ts';
 
 const channelName = 'flotilla.sync';
+
+/** Returns the event for a message on the channel; null for a message that this release does not know. */
+function eventOf(data: unknown): PageEvent | null {
+  if (isGroupId(data)) return { kind: 'broadcast', group: data };
+  const { group, kind, aheadMs, id, isOwn } = Object(data) as Record<string, unknown>;
+  if (!isGroupId(group)) return null;
+  const eventWith = (note: TabNote): PageEvent => ({ kind: 'note', group, note });
+  if (kind === 'clock-wanted') return eventWith({ kind });
+  if (kind === 'clock' && typeof aheadMs === 'number' && Number.isFinite(aheadMs)) return eventWith({ kind, aheadMs });
+  return kind === 'draft-wanted' && typeof id === 'string' ? eventWith({ kind, id, isOwn: isOwn === true }) : null;
+}
 
 /** Passes events to the listeners. Its channel is closed while it has none, and in the back-forward cache. */
 class PageEvents {
@@ -40,9 +51,9 @@ class PageEvents {
     }
   }
 
-  broadcast(group: GroupId): void {
+  broadcast(group: GroupId, note?: TabNote): void {
     const channel = this.#channel ?? this.#openChannel();
-    channel?.postMessage(group);
+    channel?.postMessage(note === undefined ? group : { group, ...note });
     if (channel !== this.#channel) channel?.close();
   }
 
@@ -50,7 +61,8 @@ class PageEvents {
     try {
       const channel = new BroadcastChannel(channelName);
       channel.onmessage = ({ data }: MessageEvent<unknown>) => {
-        if (isGroupId(data)) this.emit({ kind: 'broadcast', group: data });
+        const event = eventOf(data);
+        if (event !== null) this.emit(event);
       };
       return channel;
     } catch {
@@ -103,7 +115,7 @@ function workerEnvironment(events: PageEvents): SyncEnvironment {
     ...inert,
     siteHost: location.host,
     lock: browserLocks(clock),
-    broadcast: (group) => events.broadcast(group),
+    broadcast: (group, note) => events.broadcast(group, note),
     listen: (listener, signal) => events.listen(listener, signal),
   };
 }

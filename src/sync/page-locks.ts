@@ -8,10 +8,10 @@ type RequestLock = SyncEnvironment['lock'];
 export function localLocks(clock: Clock): RequestLock {
   /** The requests for each lock. The first one holds it. */
   const queues = new Map<string, Set<() => void>>();
-  return (name, waitMs) =>
+  return (name, wait) =>
     new Promise((resolve) => {
       const queue = queues.get(name) ?? new Set();
-      let cancelTimeout: (() => void) | undefined;
+      let stopWaiting: (() => void) | undefined;
       const release = (): void => {
         if (!queue.delete(grant)) return;
         const [next] = queue;
@@ -19,7 +19,7 @@ export function localLocks(clock: Clock): RequestLock {
         else next();
       };
       const grant = (): void => {
-        cancelTimeout?.();
+        stopWaiting?.();
         resolve(release);
       };
       const giveUp = (): void => {
@@ -28,8 +28,11 @@ export function localLocks(clock: Clock): RequestLock {
       };
       queues.set(name, queue.add(grant));
       if (queue.size === 1) grant();
-      else if (waitMs === 0) giveUp();
-      else if (waitMs !== Infinity) cancelTimeout = clock.after(waitMs, giveUp);
+      else if (typeof wait === 'number' ? wait === 0 : wait.aborted) giveUp();
+      else if (typeof wait !== 'number') {
+        wait.addEventListener('abort', giveUp);
+        stopWaiting = () => wait.removeEventListener('abort', giveUp);
+      } else if (wait !== Infinity) stopWaiting = clock.after(wait, giveUp);
     });
 }
 
@@ -45,15 +48,16 @@ const requestWebLock = (name: string, options: LockOptions): ReturnType<RequestL
 
 export function browserLocks(clock: Clock): RequestLock {
   const fallback = localLocks(clock);
-  return async (name, waitMs) => {
+  return async (name, wait) => {
     try {
-      if (waitMs === Infinity) return await requestWebLock(name, {});
+      if (typeof wait !== 'number') return await requestWebLock(name, { signal: wait });
+      if (wait === Infinity) return await requestWebLock(name, {});
       const waited =
-        waitMs === 0 ? null : await requestWebLock(name, { signal: AbortSignal.timeout(waitMs) }).catch(() => null);
+        wait === 0 ? null : await requestWebLock(name, { signal: AbortSignal.timeout(wait) }).catch(() => null);
       // A busy browser can miss the deadline for a free lock, so a timeout does not show that it is held.
       return waited ?? (await requestWebLock(name, { ifAvailable: true }));
     } catch {
-      return fallback(name, waitMs);
+      return typeof wait !== 'number' && wait.aborted ? null : fallback(name, wait);
     }
   };
 }

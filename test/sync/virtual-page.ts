@@ -6,6 +6,7 @@ import type {
   PageMemory,
   Reloads,
   SyncEnvironment,
+  TabNote,
   TextStorage,
 } from '../../src/sync/environment.ts';
 import { createPageMemory } from '../../src/sync/page-memory.ts';
@@ -129,19 +130,21 @@ export class VirtualPage implements SyncEnvironment {
     return `page${this.#browser.pages.indexOf(this)}-${++this.#lastId}`;
   }
 
-  lock(name: string, waitMs: number): Promise<(() => void) | null> {
+  lock(name: string, wait: number | AbortSignal): Promise<(() => void) | null> {
     return new Promise((resolve) => {
       if (this.#hasCrashed) return;
       const timeout = new AbortController();
-      if (waitMs > 0 && waitMs < Infinity) this.clock.after(waitMs, () => timeout.abort());
-      const options = waitMs === 0 ? { ifAvailable: true } : { signal: timeout.signal };
+      if (typeof wait === 'number' && wait > 0 && wait < Infinity) this.clock.after(wait, () => timeout.abort());
+      const signal = typeof wait === 'number' ? timeout.signal : wait;
+      const options = wait === 0 ? { ifAvailable: true } : { signal };
       const hold = (lock: Lock | null): Promise<void> => new Promise((release) => resolve(lock && (() => release())));
       this.#locks.request(name, options, hold).catch(() => resolve(null));
     });
   }
 
-  broadcast(group: GroupId): void {
-    if (!this.#hasCrashed && !this.#browser.losesBroadcasts) this.#tellOthers({ kind: 'broadcast', group });
+  broadcast(group: GroupId, note?: TabNote): void {
+    if (this.#hasCrashed || this.#browser.losesBroadcasts) return;
+    this.#tellOthers(note === undefined ? { kind: 'broadcast', group } : { kind: 'note', group, note });
   }
 
   #tellOthers(event: PageEvent): void {
