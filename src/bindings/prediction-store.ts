@@ -1,6 +1,6 @@
 /**
  * The pending commands with their predictions, as a store for `usePredictions`. A prediction depends only on the
- * committed state and on the commands before it, so a command that is appended to the list predicts only itself.
+ * committed state, the clock and the commands before it, so a command that is appended to the list predicts only itself.
  */
 import type { Prediction } from '../group/predictions.ts';
 import type { PendingCommand } from '../group/proposing.ts';
@@ -30,7 +30,9 @@ interface Computed {
 /** Returns what the predictions start from. The applied index also covers changes beside the state, such as roles. */
 function basisOf(group: AnyGroup): readonly unknown[] {
   const { id, applied, halted } = group.status().member;
-  return [group.state, id, applied, halted];
+  // A stand-in for a group has no `control`.
+  const serverClock = (group as Partial<AnyGroup>).control?.replica().member.components.leaderClock.server;
+  return [group.state, id, applied, halted, serverClock];
 }
 
 function update(group: AnyGroup, last: Computed): Computed {

@@ -66,8 +66,9 @@ export class OptimisticPreview<State> {
   /**
    * Applies a pending payload to the copy. Upgrades, and commands that the machine rejects, have no effect.
    * @param position the expected log position and context of the command
+   * @param isClockDoubtful whether `wallTime` may be far off, so that a rejection that has read it predicts nothing
    */
-  apply(bytes: Uint8Array, position: LogPosition): PreviewedCommand {
+  apply(bytes: Uint8Array, position: LogPosition, isClockDoubtful = false): PreviewedCommand {
     const payload = decodePayload(bytes);
     if (payload.kind !== 'command') return notPreviewed;
     const converted = this.#convert(bytes, payload.version);
@@ -77,6 +78,7 @@ export class OptimisticPreview<State> {
     this.#time = time;
     let isCertain = !this.#isAhead && version === payload.version && this.#instance.isUnidentified !== true;
     let random: Random | null = null;
+    const reads = { wallTime: false };
     const { index, term, wallTime, proposer, author } = position;
     const guessed = (value: number): number => {
       isCertain = false;
@@ -94,6 +96,7 @@ export class OptimisticPreview<State> {
         return guessed(time);
       },
       get wallTime() {
+        reads.wallTime = true;
         return guessed(wallTime);
       },
       get random() {
@@ -106,6 +109,7 @@ export class OptimisticPreview<State> {
     } catch (cause) {
       // These failures would halt this member, and do not predict the command's outcome.
       if (this.#instance.failure || isExhaustion(cause) || isPinFailure(cause)) return notPreviewed;
+      if (isClockDoubtful && reads.wallTime) return notPreviewed;
       // The machine rejects the command now. It may accept it when it is committed, so the command stays pending.
       return { outcome: rejectionOf(cause), isCertain: false };
     }

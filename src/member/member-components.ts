@@ -26,6 +26,7 @@ import { Driver, type DriverDeps } from './driver.ts';
 import { DueRequests } from './commands/due-requests.ts';
 import { Forwarding } from './commands/forwarding.ts';
 import { GroupClock } from './time/group-clock.ts';
+import { LeaderClock } from './time/leader-clock.ts';
 import { type CarriedTime, LeaderTime } from './time/leader-time.ts';
 import { type StoredOffset, TimeEstimate } from './time/time-estimate.ts';
 import { replayLog } from './commands/history-replay.ts';
@@ -91,6 +92,8 @@ export interface MemberInit<State, Command, Result> {
   readonly isOwner?: (() => boolean) | undefined;
   /** Returns whether a member's browser was already a member some hours ago (V14). Default: none was. */
   readonly isKnown?: (id: NodeId) => boolean;
+  /** Whether the group's address is that of a server. */
+  readonly hasServer?: boolean | undefined;
   readonly timeOffset?: StoredOffset | undefined;
   readonly carriedTimes?: readonly CarriedTime[] | undefined;
   /** Replaces the function that chooses the voters. Simulations use this to inject bugs. */
@@ -245,8 +248,11 @@ export function createComponents<State, Command, Result>(
     membership: policy.membership,
     carriesTime: init.carriedTimes !== undefined,
   });
+  const hasServer = init.hasServer === true;
+  const leaderClock = new LeaderClock({ id, clock, raft, peers, machine, applier, timeEstimate, hasServer });
   const optimisticState = new OptimisticState({
     id,
+    leaderClock,
     machine,
     proposals,
     author: () => signing.author,
@@ -305,6 +311,7 @@ export function createComponents<State, Command, Result>(
     clock,
     groupClock,
     timeEstimate,
+    leaderClock,
     machine,
     applier,
     snapshots,

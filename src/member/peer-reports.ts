@@ -13,6 +13,7 @@ import { type Capability, supports, wireMinor } from '../transport/wire-minors.t
 import { VersionLimit, type VersionLimitInit } from './commands/version-limit.ts';
 import type { LinkedPeers } from './linked-peers.ts';
 import { AdoptedPolicy } from './membership/adopted-policy.ts';
+import { ServerClocks, wrongClockMs } from './time/clock-offset.ts';
 import { ClockSkew } from './time/clock-skew.ts';
 import { defaultVoterPolicy, withoutMinVoters } from './member-options.ts';
 import {
@@ -113,6 +114,7 @@ export class PeerReports implements LinkedPeers {
   readonly #reportedPolicy: VoterPolicy | null;
   readonly #adoptedPolicy: AdoptedPolicy;
   readonly clockSkew: ClockSkew;
+  readonly serverClocks: ServerClocks;
   readonly versionLimit: VersionLimit;
   /** Incremented whenever a link or a peer's report changes, so that `ChangeNotifier` can detect changes of `list`. */
   changes = 0;
@@ -124,6 +126,7 @@ export class PeerReports implements LinkedPeers {
     this.#reportedPolicy = withoutMinVoters(init.voterPolicy);
     this.#adoptedPolicy = new AdoptedPolicy(init.raft, this);
     this.clockSkew = new ClockSkew(init.clock);
+    this.serverClocks = new ServerClocks(init.clock);
     this.versionLimit = new VersionLimit(init, this);
   }
 
@@ -133,6 +136,7 @@ export class PeerReports implements LinkedPeers {
     const asksForOffers = declared.asksForOffers === true && supports({ minor }, 'commitOffers');
     this.#linked.set(peer, { machineVersion, minor, isGuest, asksForOffers, hasHalted: false, lastReport: null });
     this.#left.delete(peer);
+    if (isLogOnly(machineVersion)) this.serverClocks.linked(peer);
     this.changes++;
   }
 
@@ -150,7 +154,8 @@ export class PeerReports implements LinkedPeers {
   receive({ kind: _kind, from, to: _to, wallTime, ...report }: Report): void {
     const configuration = this.#init.raft.configuration;
     const linked = this.#linked.get(from);
-    if (linked !== undefined) linked.clockBase = wallTime - this.#init.clock.now();
+    if (linked !== undefined) this.#readClock(linked, wallTime);
+    this.serverClocks.compare(from, wallTime);
     if (!isMember(configuration, from)) {
       if (linked !== undefined) linked.earlyReport = report;
       // See `hasLaterVoter`.
@@ -161,6 +166,14 @@ export class PeerReports implements LinkedPeers {
     if (!configuration.readers.includes(from)) this.clockSkew.compare(from, wallTime);
     this.#reports.set(from, report);
     this.changes++;
+  }
+
+  #readClock(linked: LinkedPeer, wallTime: number): void {
+    const { id, clock } = this.#init;
+    const clockBase = wallTime - clock.now();
+    // A page cannot tell a clock that was set forward from a sleep, until it gets a new report from its server.
+    if (this.isAlwaysOn(id) && clockBase - (linked.clockBase ?? clockBase) > wrongClockMs) linked.lastReport = null;
+    linked.clockBase = clockBase;
   }
 
   /** Returns the latest report from the member `id`; null before the first. */

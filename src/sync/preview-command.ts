@@ -13,7 +13,7 @@ export function previewCommand(
 ): RaftError | 'applied' | 'unknown' {
   const replica = group.control.replica();
   const { member } = replica;
-  const { machine, applier, optimisticState, raft } = member.components;
+  const { machine, applier, optimisticState, leaderClock, raft } = member.components;
   let payload: Uint8Array;
   try {
     checkMayPropose(replica);
@@ -29,13 +29,17 @@ export function previewCommand(
   const position = { term: raft.term, proposer: member.id, author };
   let index = member.appliedIndex;
   for (const pending of member.proposals) {
-    const { held, time, wallTime } = pending;
+    const { time, wallTime } = leaderClock.timesOf(pending);
     // A command that waits for more disks is in the state already.
-    if (held === undefined) preview.apply(pending.payload, { ...position, index: ++index, time, wallTime });
+    if (pending.held === undefined) preview.apply(pending.payload, { ...position, index: ++index, time, wallTime });
   }
   if (rules === 'upgraded' && !preview.upgrade()) return 'unknown';
-  const wallTime = Math.floor(group.control.clock.wallTime());
-  const { outcome } = preview.apply(payload, { ...position, index: index + 1, time: group.time(), wallTime });
+  const times = leaderClock.timesOf({ time: group.time(), wallTime: Math.floor(group.control.clock.wallTime()) });
+  const { outcome } = preview.apply(
+    payload,
+    { ...position, index: index + 1, ...times },
+    leaderClock.server?.isDoubtful,
+  );
   if (outcome === null) return 'unknown';
   return outcome.kind === 'applied' ? 'applied' : rejectionError(outcome);
 }

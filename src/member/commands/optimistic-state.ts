@@ -8,6 +8,7 @@ import { RaftError } from '../../errors.ts';
 import type { Author } from '../../machine/author.ts';
 import type { CommandOutcome } from '../../machine/machine.ts';
 import { notPreviewed, type OptimisticPreview, type PreviewedCommand } from '../../machine/optimistic-preview.ts';
+import type { LeaderClock, ServerClock } from '../time/leader-clock.ts';
 import type { ProposalHandle } from './proposal.ts';
 
 export interface OptimisticStateInit<State> {
@@ -19,6 +20,7 @@ export interface OptimisticStateInit<State> {
     readonly canPreview: boolean;
     preview(): OptimisticPreview<State>;
   };
+  readonly leaderClock: Pick<LeaderClock, 'server' | 'timesOf'>;
   /** `list` is another array after each change. */
   readonly proposals: { readonly list: readonly ProposalHandle[] };
   /** Returns the current user: null if the user may not write, and undefined without access control. */
@@ -45,8 +47,10 @@ export class OptimisticState<State> {
   /** The list of proposals that `#previewed` is complete for. */
   #previewedList: readonly ProposalHandle[] | null = null;
   /** The applied index at which `#lookup` was filled for a list, so that asking for all its commands is linear. */
-  readonly #askedAt = new WeakMap<readonly ProposalHandle[], Index>();
+  #askedAt = new WeakMap<readonly ProposalHandle[], Index>();
   readonly #lookup = new WeakMap<ProposalHandle, TriedProposal>();
+  /** The server's clock that the fields above were computed with. */
+  #server: ServerClock | null = null;
 
   constructor(init: OptimisticStateInit<State>) {
     this.#init = init;
@@ -70,6 +74,7 @@ export class OptimisticState<State> {
    * @throws RaftError NOT_SUPPORTED if the machine's state cannot be copied
    */
   outcomeOf(proposal: ProposalHandle): CommandOutcome<unknown> | null {
+    this.#followClock();
     const { list } = this.#init.proposals;
     const { index } = this.#init.position();
     if (this.#askedAt.get(list) !== index) {
@@ -83,6 +88,16 @@ export class OptimisticState<State> {
     return this.#lookup.get(proposal)?.outcome ?? null;
   }
 
+  /** Discards what was computed with another estimate of the leader's clock. */
+  #followClock(): void {
+    const { server } = this.#init.leaderClock;
+    if (server === this.#server) return;
+    this.#server = server;
+    this.#previewed = null;
+    this.#previewedList = null;
+    this.#askedAt = new WeakMap();
+  }
+
   /** Brings the preview up to date. Returns null if there is no command to preview. */
   #update(): PreviewedState<State> | null {
     const { machine, proposals, position } = this.#init;
@@ -90,6 +105,7 @@ export class OptimisticState<State> {
       const remedy = 'define `fork` on the machine, or use `state`';
       throw new RaftError('NOT_SUPPORTED', `this machine cannot be copied for optimistic updates: ${remedy}`);
     }
+    this.#followClock();
     const { index, term } = position();
     // Every optimistic hook reads the state on every render, so an unchanged one must cost nothing.
     if (proposals.list === this.#previewedList && index === (this.#previewed?.index ?? index)) return this.#previewed;
@@ -102,14 +118,16 @@ export class OptimisticState<State> {
 
   /** Returns a preview of all of `list`. Applies only the commands that the previous preview lacks, if it is valid. */
   #extended(list: readonly ProposalHandle[], index: Index, term: Term): PreviewedState<State> {
-    const { machine, id: proposer } = this.#init;
+    const { machine, leaderClock, id: proposer } = this.#init;
     const { author } = this;
     this.#previewed = this.#continued(index, list) ?? { index, preview: machine.preview(), tried: [] };
     const { preview, tried } = this.#previewed;
     for (const proposal of list.slice(tried.length)) {
-      const { payload, time, wallTime } = proposal;
+      const { time, wallTime } = leaderClock.timesOf(proposal);
       const context = { index: index + 1 + tried.length, term, time, wallTime, proposer };
-      const { outcome, isCertain } = author === null ? notPreviewed : preview.apply(payload, { ...context, author });
+      const isDoubtful = this.#server?.isDoubtful;
+      const { outcome, isCertain } =
+        author === null ? notPreviewed : preview.apply(proposal.payload, { ...context, author }, isDoubtful);
       tried.push({ proposal, outcome, isCertain });
     }
     return this.#previewed;

@@ -33,6 +33,7 @@ class Proposer {
   readonly #optimistic = new OptimisticState({
     id: 'me' as NodeId,
     machine: this.#replica,
+    leaderClock: { server: null, timesOf: (proposed) => proposed },
     proposals: this.#proposals,
     author: () => this.author,
     position: () => ({ index: this.#index, term: 1 }),
