@@ -6,7 +6,7 @@ import type { PendingUpgrade } from '../group/versions.ts';
 /** A step that needs a confirmation: its button, the paragraphs of its dialog, and the button that confirms it. */
 export type SyncQuestion = readonly [button: string, ...paragraphs: string[], confirmation: string];
 
-/** Accessible names by kind (`update`, `size`, `waiting`, `lost`, `refused`, `result`), and the button `close`. */
+/** Accessible names by kind (`update`, `size`, `clock`, `waiting`, `lost`, `refused`, `result`), and the button `close`. */
 export type SyncLabels = Readonly<Record<string, string>>;
 
 /** What is not saved. No change is counted twice. */
@@ -46,6 +46,8 @@ export interface SyncTexts {
   readonly askOwner: string;
   /** The group is near or above its server's size limit. */
   readonly size: (percent: number) => string;
+  /** This device's clock is far ahead of the server's, or behind it if `aheadMs` is negative. */
+  readonly wrongClock?: (aheadMs: number) => string;
 
   /** Quoted for a command that `describe` has no words for. */
   readonly someChange: string;
@@ -118,7 +120,7 @@ export interface SyncTexts {
   readonly retry: (command: unknown) => string;
   /** The button that deletes a kept change. */
   readonly discard: string;
-  /** The button that ends the notice of a split on the surviving side. */
+  /** The button that ends the notice of a wrong clock, or of a split on the surviving side. */
   readonly dismiss: string;
   /** The button that closes an error or a result. */
   readonly ok: string;
@@ -172,11 +174,20 @@ function errorSentence(error: unknown): string {
   return error.issues?.[0]?.message ?? error.userMessage;
 }
 
+function roughDuration(milliseconds: number): string {
+  const minutes = Math.round(milliseconds / 60_000);
+  if (minutes < 55) return `${minutes} minutes`;
+  const hours = Math.round(minutes / 60);
+  if (hours === 1) return 'an hour';
+  return hours < 48 ? `${hours} hours` : `${Math.round(hours / 24)} days`;
+}
+
 function englishTexts(noun: string): AllTexts {
   return {
     labels: {
       update: `Update of the ${noun}`,
       size: `Size of the ${noun}`,
+      clock: 'Clock of this device',
       waiting: `Waiting changes to the ${noun}`,
       lost: `Lost changes to the ${noun}`,
       refused: `Refused changes to the ${noun}`,
@@ -196,6 +207,8 @@ function englishTexts(noun: string): AllTexts {
     askOwner: `if this lasts, ask an owner of this ${noun} for help`,
     size: (percent) =>
       `This ${noun} is ${percent > 100 ? 'full' : `${percent}% full`}. Delete something, or start a new ${noun}. The server does not save a full ${noun}.`,
+    wrongClock: (aheadMs) =>
+      `This device's clock is about ${roughDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? 'fast' : 'slow'}, so times and deadlines may look wrong. Check the date, time and time zone in its settings.`,
 
     someChange: 'A change',
     refused: (reason) => `Not saved: ${reason}`,

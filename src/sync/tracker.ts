@@ -2,6 +2,7 @@
 import { invalid, validator } from '../arguments.ts';
 import type { RaftError } from '../errors.ts';
 import { createChanges } from './changes.ts';
+import { ClockWatch } from './clock-watch.ts';
 import type { Changes, Drafts, SomeGroup, SomeOptions, SyncContext, Updates } from './context.ts';
 import { createContext, withOwnSignal } from './create-context.ts';
 import { createDrafts } from './drafts.ts';
@@ -41,6 +42,7 @@ class Tracker implements StatusSource {
   readonly #upgrading: Upgrading;
   readonly #lost: LostWork;
   readonly #size: SizeWatch;
+  readonly #clock: ClockWatch;
   readonly #replay: ReplayWatch;
   #options: SomeOptions;
 
@@ -55,6 +57,7 @@ class Tracker implements StatusSource {
     this.#upgrading = new Upgrading(withOwnSignal(context));
     this.#lost = new LostWork(withOwnSignal(context), this.#changes);
     this.#size = new SizeWatch(withOwnSignal(context));
+    this.#clock = new ClockWatch(withOwnSignal(context));
     this.#replay = new ReplayWatch(withOwnSignal(context));
     this.api = {
       getSnapshot,
@@ -87,7 +90,7 @@ class Tracker implements StatusSource {
   reconcile(hasSubscriber: boolean): void {
     const error = blockingError(this.#context);
     if (error === null) {
-      const parts = [this.#changes, this.#drafts, this.#upgrading, this.#lost, this.#size, this.#replay];
+      const parts = [this.#changes, this.#drafts, this.#upgrading, this.#lost, this.#size, this.#clock, this.#replay];
       for (const part of parts) part.reconcile();
     }
     this.#updates.watch(hasSubscriber, error && { error });
@@ -98,7 +101,7 @@ class Tracker implements StatusSource {
     if (error !== null) return this.#blockedBy(error);
     const { state, text } = this.#summary();
     const line = { id: 'status', kind: 'status', text, actions: waysOut(this.#context, this.#updates) };
-    const parts = [this.#upgrading, this.#updates, this.#size, this.#lost, this.#changes];
+    const parts = [this.#upgrading, this.#updates, this.#size, this.#clock, this.#lost, this.#changes];
     return { state, notices: [line, ...parts.flatMap((part) => part.notices())], labels: this.#context.texts.labels };
   }
 

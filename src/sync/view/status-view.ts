@@ -7,7 +7,7 @@ import { noticeKey, NoticeView } from './notice-view.ts';
 /**
  * These sections exist while they are empty, because screen readers ignore a live region that arrives with its text.
  */
-const knownKinds = ['status', 'error', 'unstored', 'update', 'size', 'waiting', 'lost', 'refused', 'result'];
+const knownKinds = ['status', 'error', 'unstored', 'update', 'size', 'clock', 'waiting', 'lost', 'refused', 'result'];
 
 const validateElement = /* @__PURE__ */ validator('a DOM element', (given) => (given as Node).nodeType === 1);
 
