@@ -29,6 +29,7 @@ export const optimistic: Measure = (report, { rounds = 7 }) => {
     let index = 0;
     let shown: Cards = initial;
     const state = new OptimisticState({
+      leaderClock: { server: null, timesOf: (proposed) => proposed },
       id: 'member' as NodeId,
       machine,
       proposals: { list },
