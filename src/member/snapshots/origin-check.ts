@@ -22,6 +22,7 @@ import type { Applier } from '../applier.ts';
 import { replayLog } from '../commands/history-replay.ts';
 import type { CommandSigning, OriginPolicy } from '../member-policy.ts';
 import type { PeerDeps } from '../peer-reports.ts';
+import type { DivergentState } from './divergent-state.ts';
 import type { SnapshotDamage } from './snapshot-damage.ts';
 
 interface OriginCheckInit extends PeerDeps {
@@ -33,6 +34,7 @@ interface OriginCheckInit extends PeerDeps {
   >;
   readonly snapshots: {
     readonly damage: SnapshotDamage;
+    readonly divergentState: Pick<DivergentState, 'found' | 'agrees'>;
     readonly isRestoring: boolean;
     readonly copies: { abandon(): void };
   };
@@ -201,6 +203,7 @@ export class OriginCheck {
     const remedy = 'waiting for a member with the right state; if none is left, restore the group from a backup';
     const error = wrongSnapshot('the stored snapshot', remedy);
     snapshots.damage.reject(error);
+    snapshots.divergentState.found(`origin:${witness.latest}`);
     diverged(error);
     // Other replicas may have received the same snapshot.
     for (const to of peers.linked) this.#send(to, { ...witness, earliest: 0 });
@@ -220,6 +223,8 @@ export class OriginCheck {
   #refused({ index }: Snapshot): void {
     const { applier, snapshots, diverged } = this.#init;
     const error = wrongSnapshot("the leader's snapshot", 'update Flotilla in the tab that leads, or close that tab');
+    // A difference from a wrong state says nothing against this one, so catching up later replaces nothing.
+    snapshots.divergentState.agrees();
     if (index > applier.appliedIndex) {
       if (applier.diverged === null) diverged(error);
     } else if (applier.diverged !== null) {

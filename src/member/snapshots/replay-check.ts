@@ -48,6 +48,8 @@ export class ReplayCheck {
   readonly #init: ReplayCheckInit;
   /** See `MemberStatus.replayDifference`. */
   difference: { readonly index: Index; readonly message: string } | undefined;
+  /** Identifies `difference` by its index and both digests. */
+  differenceKey: string | undefined;
   /** The stored digest, until the replay has reached or skipped its index. */
   #expected: StoredDigest | null;
   /** The index at which the replay has reached the stored digest. */
@@ -136,8 +138,12 @@ export class ReplayCheck {
       return previousRequired(missing.version, why);
     }
     const done = (digest: number): void => {
-      if (digest !== expected.digest) this.difference = { index, message: this.#describe(index) };
-      else this.#confirmed = index;
+      if (digest === expected.digest) {
+        this.#confirmed = index;
+      } else {
+        this.difference = { index, message: this.#describe(index) };
+        this.differenceKey = `${index}:${expected.digest}:${digest}`;
+      }
       if (this.#confirmed === this.#unhashed) this.#unhashed = null;
     };
     this.#hashing = { work, done };
@@ -148,7 +154,9 @@ export class ReplayCheck {
   #describe(index: Index): string {
     const { name } = this.#init.definition;
     const problem = `the replay of the machine ${name} reached another state than this tab had ${placeOf(index)}`;
-    const impurity = 'depends on the locale (`localeCompare`), the time zone, `Date.now()` or `Math.random()`';
+    const impurity =
+      'depends on the locale or the time zone (set `utc: true`), a random comparator, a variable of its module, ' +
+      '`Date.now()` or `Math.random()`. `checkMachine` finds these';
     return this.#isDevelopment
       ? `${problem}. That is expected if you have edited the reducer or \`initial\`, which needs a new \`version\` in ` +
           `production. If nothing was edited, \`initial\` varies between loads, or the reducer ${impurity}`

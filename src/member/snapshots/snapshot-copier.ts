@@ -17,6 +17,7 @@ import { RaftError } from '../../errors.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { CopySnapshot, SnapshotCopy } from '../../transport/messages.ts';
 import type { Transport } from '../../transport/transport.ts';
+import type { DivergentState } from './divergent-state.ts';
 import type { OriginCheck } from './origin-check.ts';
 import type { SnapshotDamage } from './snapshot-damage.ts';
 
@@ -27,6 +28,7 @@ export interface SnapshotCopierInit {
   readonly transport: Transport & LinkActivity;
   readonly random: Random;
   readonly damage: SnapshotDamage;
+  readonly divergentState: Pick<DivergentState, 'beforeSnapshot'>;
   readonly originCheck: () => Pick<OriginCheck, 'accepts' | 'applied' | 'restored'> | undefined;
   /** Returns the connected members from which a snapshot can be requested, after `timeouts` failed transfers. */
   readonly sources: (timeouts: number) => readonly NodeId[];
@@ -303,13 +305,13 @@ export class SnapshotCopier {
 
   /** Stages a chunk, then requests the next chunk or finishes. The store verifies the checksum after the last chunk. */
   #store(transfer: Transfer, snapshot: Snapshot, data: Uint8Array): void {
-    const { storage, react, originCheck } = this.#init;
+    const { storage, react, originCheck, divergentState } = this.#init;
     if (originCheck()?.accepts(snapshot, transfer.offset, data) === false) {
       letTimeOut(transfer);
       return;
     }
     transfer.isStoring = true;
-    storage.stage({ snapshot, offset: transfer.offset, data }, (error) => {
+    const staged = (error: RaftError | null): void => {
       react(() => {
         transfer.isStoring = false;
         if (this.#transfer !== transfer) return;
@@ -325,6 +327,16 @@ export class SnapshotCopier {
         else if (transfer.offset < snapshot.bytes) this.#requestChunk(transfer);
         else this.#finish(snapshot);
       });
+    };
+    storage.stage({ snapshot, offset: transfer.offset, data }, (error) => {
+      const isLast = transfer.offset + data.byteLength >= snapshot.bytes;
+      if (error !== null || !isLast || this.#transfer !== transfer) {
+        staged(error);
+        return;
+      }
+      // The snapshot has arrived, so the member must not stop waiting for it now.
+      transfer.isResponsive = true;
+      divergentState.beforeSnapshot(() => staged(null));
     });
   }
 

@@ -8,6 +8,7 @@ import { crc32c } from '../../encoding/crc32c.ts';
 import { RaftError } from '../../errors.ts';
 import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { splitIntoChunks } from '../../machine/snapshot-stream.ts';
+import { DivergentState } from './divergent-state.ts';
 import { HistoryErasure, type HistoryErasureInit } from './history-erasure.ts';
 import { SnapshotCopier, type SnapshotCopierInit } from './snapshot-copier.ts';
 import { SnapshotDamage } from './snapshot-damage.ts';
@@ -47,7 +48,7 @@ export interface SnapshotsInit
   extends
     Omit<
       SnapshotCopierInit,
-      'options' | 'damage' | 'chunkBytes' | 'take' | 'copied' | 'timedOut' | 'isNeeded' | 'abandoned'
+      'options' | 'damage' | 'divergentState' | 'chunkBytes' | 'take' | 'copied' | 'timedOut' | 'isNeeded' | 'abandoned'
     >,
     Pick<HistoryErasureInit, 'forgetCommands'>,
     Pick<SnapshotLoaderInit, 'restored' | 'halted'> {
@@ -97,6 +98,7 @@ export class Snapshots {
   readonly copies: SnapshotCopier;
   readonly damage: SnapshotDamage;
   readonly erasure: HistoryErasure;
+  readonly divergentState: DivergentState = new DivergentState();
   readonly #loader: SnapshotLoader;
   /** Splits a snapshot into the chunks to stage. A persistent machine replaces it, to choose their sizes. */
   split: typeof splitIntoChunks = splitIntoChunks;
@@ -146,6 +148,7 @@ export class Snapshots {
     this.copies = new SnapshotCopier({
       ...init,
       damage: this.damage,
+      divergentState: this.divergentState,
       chunkBytes: partBytes,
       take: () => this.take(),
       copied: (index) => {
@@ -159,6 +162,7 @@ export class Snapshots {
       isNeeded: () => this.#divergence?.restores === true && this.#divergence.copied === null && !this.isRestoring,
       abandoned: () => {
         this.#divergence = null;
+        this.divergentState.agrees();
         init.restored(init.raft.appliedIndex);
       },
       timedOut: (times) => {
@@ -376,10 +380,10 @@ export class Snapshots {
     if (originCheck()?.accepts(part.snapshot, part.offset, part.data) === false) return;
     storage.stage(part, (error) => {
       this.#stopIfFailed(part.offset, error);
-      react(() => {
-        if (error === null) raft.partStaged(part);
-        else raft.partsDamaged(part.snapshot);
-      });
+      const staged = (): void => react(() => raft.partStaged(part));
+      if (error !== null) react(() => raft.partsDamaged(part.snapshot));
+      else if (part.offset + part.data.byteLength < part.snapshot.bytes) staged();
+      else this.divergentState.beforeSnapshot(staged);
     });
   }
 

@@ -52,18 +52,23 @@ const supplyTimeouts = 6;
 /** How long an undecided comparison counts as work: enough to replace a vanished voter with a connected learner. */
 const undecidedTicks = 160;
 
-const causes =
-  'check that the reducer is deterministic (`context.time` and `context.random`, not `Date.now()` or ' +
-  '`Math.random()`), that it does not depend on the locale (`localeCompare`) or the time zone, that `initial` is the ' +
-  'same at every load, and that no tab runs different code under the same version, such as an edited reducer';
+/** What a developer should look for after a divergence. */
+export const divergenceCauses: string =
+  'run `checkMachine`, and look for a reducer that depends on the time zone or the locale (`getDay`, ' +
+  '`localeCompare`; set `utc: true` in `defineMachine`), sorts with a random comparator, changes a variable of its ' +
+  'module, or calls `Date.now()` or `Math.random()` without `pinned`. Also check that `initial` is the same at every ' +
+  'load, and that no tab runs different code under the same version, such as an edited reducer';
 
 type IndexedDigest = Pick<GroupDigest, 'index' | 'form' | 'digest'>;
 type PeerDigest = Pick<StateDigest, 'index' | 'form' | 'digest'>;
 
 export interface StateComparisonInit extends PeerDeps {
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'digest' | 'time'>;
-  readonly applier: Pick<Applier<unknown, unknown, unknown>, 'haltReason' | 'diverged' | 'isStarting' | 'appliedIndex'>;
-  readonly snapshots: Pick<Snapshots, 'copies'>;
+  readonly applier: Pick<
+    Applier<unknown, unknown, unknown>,
+    'haltReason' | 'diverged' | 'isStarting' | 'appliedIndex' | 'lastCommand'
+  >;
+  readonly snapshots: Pick<Snapshots, 'copies' | 'divergentState'>;
   readonly originCheck: Pick<OriginCheck, 'isWrong' | 'isUpstreamWrong'> | undefined;
   readonly forwarding: Pick<Forwarding<unknown>, 'receive'>;
   readonly electionTicks: number;
@@ -329,15 +334,21 @@ export class StateComparison {
   #decided(indexed: IndexedDigest): void {
     const { index, form, digest } = indexed;
     if (find(this.#groupDigests, index, form) === undefined) remember(this.#groupDigests, indexed);
+    const { applier, snapshots } = this.#init;
     const own = find(this.#ownDigests, index, form);
-    if (own?.digest === digest && this.#isUnsupplied) this.#init.snapshots.copies.abandon();
-    if (own === undefined || this.#init.applier.diverged !== null) return;
+    if (own?.digest === digest && this.#isUnsupplied) snapshots.copies.abandon();
+    if (own === undefined || applier.diverged !== null) return;
     const isStored = !this.#hasAgreed;
     this.#hasAgreed = true;
-    if (own.digest === digest) return;
+    if (own.digest === digest) {
+      snapshots.divergentState.agrees();
+      return;
+    }
+    // Entries without a command change the index of the comparison, but not the state.
+    snapshots.divergentState.found(`${Math.min(index, applier.lastCommand)}:${own.digest}`);
     const message = isStored
-      ? `this tab's state diverged from the group's at entry ${index}: loading the group's state. If this recurs, ${causes}`
-      : `this tab's state diverged from the group's at entry ${index}: ${causes}; then reload the page`;
+      ? `this tab's state diverged from the group's at entry ${index}: loading the group's state. If this recurs, ${divergenceCauses}`
+      : `this tab's state diverged from the group's at entry ${index}: ${divergenceCauses}; then reload the page`;
     this.#init.diverged(new RaftError('DIVERGED', message + editHint), isStored);
   }
 }

@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
 import { seededRandom } from '../../../src/core/random.ts';
 import type { Entry, NodeId, Snapshot } from '../../../src/core/types.ts';
+import { DivergentState } from '../../../src/member/snapshots/divergent-state.ts';
 import { SnapshotCopier, type SnapshotCopierInit } from '../../../src/member/snapshots/snapshot-copier.ts';
 
 const [server, page] = ['server', 'page'] as [NodeId, NodeId];
@@ -24,6 +25,7 @@ function copyInto(kinds: readonly Entry['kind'][]): readonly Snapshot[] {
     sources: () => [page],
     options: {},
     originCheck: () => undefined,
+    divergentState: new DivergentState(),
     damage: { coveredIndex: 0, unreadable: null },
     react: (action: () => void) => action(),
   } as unknown as SnapshotCopierInit);

@@ -1,0 +1,70 @@
+/**
+ * Lets the host remember that a member gives up a state which differs from the group's (C32). Such a state has one of
+ * two ends:
+ *
+ * - It is given up, when another member's snapshot has arrived completely. That snapshot is adopted only after the host
+ *   has answered, so no crash leaves it in the store without the host's record.
+ * - It becomes the group's state, because the members with the other state have left.
+ *
+ * A restart may come before either end. The host then passes the key of the state to the next instance.
+ */
+
+export interface DivergenceListener {
+  /** Called when the state is found to differ. Equal states at one place in the log have equal keys. */
+  found(key: string): void;
+  /** Called when the state has become the group's. */
+  kept(): void;
+  /** Called before a snapshot replaces the state. Must call `proceed` later, also if nothing could be stored. */
+  givenUp(key: string, proceed: () => void): void;
+}
+
+type Phase =
+  | { readonly kind: 'agreeing' }
+  | { readonly kind: 'differing'; readonly key: string }
+  | { readonly kind: 'giving-up'; readonly waiting: (() => void)[] };
+
+export class DivergentState {
+  #phase: Phase = { kind: 'agreeing' };
+  #listener: DivergenceListener | null = null;
+
+  /** Identifies the state while it is known to differ, and has not been given up; otherwise null. */
+  get key(): string | null {
+    return this.#phase.kind === 'differing' ? this.#phase.key : null;
+  }
+
+  /** @param key what an earlier instance has found about the stored state, if anything */
+  listen(listener: DivergenceListener, key: string | undefined): void {
+    this.#listener = listener;
+    if (key !== undefined) this.#phase = { kind: 'differing', key };
+  }
+
+  found(key: string): void {
+    if (this.#phase.kind !== 'agreeing') return;
+    this.#phase = { kind: 'differing', key };
+    this.#listener?.found(key);
+  }
+
+  /** Records that the local state is the group's. */
+  agrees(): void {
+    if (this.#phase.kind !== 'differing') return;
+    this.#phase = { kind: 'agreeing' };
+    this.#listener?.kept();
+  }
+
+  /** Calls `adopt` when another member's snapshot may replace the stored state: at once, unless that state differs. */
+  beforeSnapshot(adopt: () => void): void {
+    const phase = this.#phase;
+    if (phase.kind === 'agreeing' || this.#listener === null) {
+      adopt();
+    } else if (phase.kind === 'giving-up') {
+      phase.waiting.push(adopt);
+    } else {
+      const waiting = [adopt];
+      this.#phase = { kind: 'giving-up', waiting };
+      this.#listener.givenUp(phase.key, () => {
+        this.#phase = { kind: 'agreeing' };
+        for (const each of waiting) each();
+      });
+    }
+  }
+}
