@@ -18,7 +18,11 @@ export const logEvents = {
   'group.clock-behind': ['warn', "the group time stands still until the server's clock reaches it"],
   'group.replay-differed': [
     'warn',
-    'the replay reached another state: check `initial`, edits of the reducer, and the locale',
+    'the replay reached another state: check `initial`, edits of the reducer, the time zone and the locale',
+  ],
+  'group.diverged': [
+    'warn',
+    "the state differs from the group's: run `checkMachine`, and look for the time zone or the locale (`utc: true`), a random comparator, a module's variable, or an edited reducer",
   ],
   'group.halted': ['error', 'stopped applying commands'],
   'group.resumed': ['info', 'resumed applying commands'],

@@ -165,6 +165,22 @@ export interface GroupRecord {
   readonly erasure?: ErasureMark;
   /** Whether an erasure has deleted unsaved work, and the user has yet to dismiss the notice. @internal */
   readonly hasErasedWork?: boolean;
+  /** The key of the stored state while it is known to differ from the group's, and has not been replaced. @internal */
+  readonly divergentState?: string | undefined;
+  /** The last time that this host has given up a state for the group's (C32). @internal */
+  readonly lastDivergence?: Replacement;
+  /** The last time that a replay has reached another state than this host had (C19). @internal */
+  readonly lastReplayDifference?: Replacement;
+  /** The ids of those of these two whose notice the user has dismissed. @internal */
+  readonly dismissedReplacements?: readonly string[];
+}
+
+/** The replacement of a state by a different one. @internal */
+export interface Replacement {
+  /** Identifies the difference, by log index and digests. */
+  readonly key: string;
+  /** The wall-clock time until which this host had the earlier state, in Unix milliseconds. */
+  readonly at: number;
 }
 
 /** For how long a group has been open since its last command. */

@@ -30,7 +30,7 @@ export interface HistoryRecord {
   readonly replacedAt?: number;
   /** The size of the large loss that has followed this state, if any. */
   readonly lostBytes?: number;
-  /** Whether a replay that differs (C19) has followed this state. */
+  /** Whether a replay that differs (C19), or the group's state after a divergence (C32), has replaced this state. */
   readonly isBeforeReplay?: boolean;
   /** An entry at which the group had this state. Release 0.9.0 writes records without it. */
   readonly position?: LogPosition;

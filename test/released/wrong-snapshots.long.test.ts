@@ -123,6 +123,9 @@ describe.each([
     await team.untilRight(owner, editor);
     await team.outcome(editor.propose('tea'));
     expect((await team.outcome(owner.read())).value).toEqual(['milk', 'tea']);
+    // Only the user whose state was wrong is told that it has been replaced (C32).
+    const hosts = [owner, editor].map(({ control }) => control.owner);
+    expect(hosts).toMatchObject([true, false].map((hasUndismissed) => ({ replacements: { hasUndismissed } })));
   });
 });
 

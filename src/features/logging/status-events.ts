@@ -79,6 +79,7 @@ const keyOf = (cause: Cause | undefined): string => JSON.stringify(cause && caus
 function logAvailability(emit: Emit, before: GroupStatus | null, { cause, member }: GroupStatus): void {
   const code = member.halted?.code;
   if (code !== before?.member.halted?.code) emit(code === undefined ? 'group.resumed' : 'group.halted', { code });
+  if (code === 'DIVERGED' && code !== before?.member.halted?.code) emit('group.diverged');
   const { dueError, replayDifference } = member;
   if (replayDifference && replayDifference.index !== before?.member.replayDifference?.index)
     emit('group.replay-differed', { index: replayDifference.index });

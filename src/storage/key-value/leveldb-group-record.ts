@@ -8,7 +8,7 @@ import { isAccessSecret } from '../../identity/derived-keys.ts';
 import { incarnationFields, readIncarnations } from '../../identity/cloned-store.ts';
 import { noticeFields, readNotices } from '../../identity/sign-out-notice.ts';
 import { isGroupId, isMemberId, type PersonId } from '../../ids.ts';
-import type { GroupRecord, Sighting } from '../database.ts';
+import type { GroupRecord, Replacement, Sighting } from '../database.ts';
 import { erasureMarkFields, readErasureMark } from '../erasure-mark.ts';
 import { groupTimesFields, readGroupTimes } from '../group-times.ts';
 import { digestFields, encodeRecord, readDigest } from '../record-format.ts';
@@ -63,6 +63,9 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   fields.push(replaced === undefined ? null : replacedFields(replaced), decided);
   fields.push(record.erasure === undefined ? null : erasureMarkFields(record.erasure));
   fields.push(record.hasErasedWork === true ? true : null);
+  fields.push(record.divergentState ?? null);
+  fields.push(replacementFields(record.lastDivergence), replacementFields(record.lastReplayDifference));
+  fields.push(record.dismissedReplacements ?? null);
   while (fields.at(-1) === null) fields.pop();
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
@@ -131,6 +134,10 @@ export function readGroup(fields: FieldReader): GroupRecord {
   const decided = isAbsent() ? undefined : fields.list((list) => list.text(isAuthorship));
   const erasure = isAbsent() ? undefined : fields.record(readErasureMark);
   const hasErasedWork = !isAbsent() && fields.boolean();
+  const divergentState = isAbsent() ? undefined : fields.text(isText);
+  const lastDivergence = isAbsent() ? undefined : fields.record(readReplacement);
+  const lastReplayDifference = isAbsent() ? undefined : fields.record(readReplacement);
+  const dismissedReplacements = isAbsent() ? undefined : fields.list((list) => list.text(isText));
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const kept = keptIndexes[place];
@@ -175,8 +182,17 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(decided && { decided }),
     ...(erasure && { erasure }),
     ...(hasErasedWork && { hasErasedWork }),
+    ...(divergentState !== undefined && { divergentState }),
+    ...(lastDivergence && { lastDivergence }),
+    ...(lastReplayDifference && { lastReplayDifference }),
+    ...(dismissedReplacements && { dismissedReplacements }),
   };
 }
+
+const replacementFields = (replacement: Replacement | undefined): unknown[] | null =>
+  replacement === undefined ? null : [replacement.key, replacement.at];
+
+const readReplacement = (fields: FieldReader): Replacement => ({ key: fields.text(isText), at: fields.integer() });
 
 function replacedFields({ account, digest, isLateDigest = false }: ReplacedMember): unknown[] {
   return [account ?? null, digest === undefined ? null : digestFields(digest), isLateDigest];
