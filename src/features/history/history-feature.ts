@@ -62,6 +62,8 @@ class HistoryFeature implements GroupFeature {
   #changedAt = 0;
   #lossStoredAt = -Infinity;
   #hasMarkedReplay = false;
+  /** The times of the replacements for which this page has protected a state. */
+  readonly #markedTimes = new Set<number>();
   /** Set while a change waits for a pause. */
   #cancelPause: (() => void) | undefined;
   #cancelExpiry: (() => void) | undefined;
@@ -97,12 +99,30 @@ class HistoryFeature implements GroupFeature {
 
   /** Runs before the group has any link, so the first state is the one that this browser has stored. */
   start(): void {
-    const { replicas, platform } = this.#context;
+    const { replicas, replacements, platform } = this.#context;
     if (replicas.isStopped()) return;
     this.#watch = this.#watches.get(replicas.visible);
     this.#cancelExpiry = platform.clock.every(expiryIntervalMs, () => this.#writer.tidy());
     this.#writer.tidy();
+    replacements.subscribe(() => this.#markReplacements());
+    this.#markReplacements();
     this.onGroupChanged();
+  }
+
+  /** The tab whose state was replaced may keep no history, so every tab protects the last state from before that. */
+  #markReplacements(): void {
+    for (const { at } of this.#context.replacements.latest) {
+      if (!this.#markedTimes.has(at)) this.#writer.markBefore(at);
+      this.#markedTimes.add(at);
+    }
+  }
+
+  async onStateGivenUp(replica: AnyReplica): Promise<void> {
+    const watch = this.#watches.get(replica);
+    const state = watch?.latest ?? null;
+    if (state === null) return;
+    if (watch === this.#watch) this.#flush();
+    await this.#writer.protect(state);
   }
 
   onGroupChanged(): void {

@@ -23,6 +23,8 @@ interface PendingState {
   readonly state: SeenState;
   /** Whether it was selected only because the group has not paused for a minute. Each tab counts its own minutes. */
   readonly isRoutine: boolean;
+  /** Whether the group's state replaces it. Another tab may have stored a different state for its position. */
+  readonly isGivenUp?: true;
   /** Whether it has been newer than all records. It then keeps its place if a later state is stored first. */
   wasNewest: boolean;
   encoded?: EncodedState;
@@ -115,14 +117,30 @@ export class HistoryWriter {
 
   /** Protects the last state from before this page, whose replay has reached another state. */
   markReplay(): void {
+    this.#mark(({ at }) => at === this.#inherited?.at);
+  }
+
+  /** Protects the last state from before a wall-clock time, at which some tab's state was replaced. */
+  markBefore(time: number): void {
+    this.#mark(({ at }) => at < time);
+  }
+
+  #mark(matches: (record: HistoryRecord) => boolean): void {
     this.#run(async () => {
       for (;;) {
         const { head, records } = await this.#read();
-        const before = records.find(({ at }) => at === this.#inherited?.at);
-        if (before === undefined) return;
+        const before = records.findLast(matches);
+        if (before === undefined || before.isBeforeReplay === true) return;
         if (await this.#write(head, { remove: [], put: [{ record: { ...before, isBeforeReplay: true } }] })) return;
       }
     });
+  }
+
+  /** Stores and protects a state that the group's is about to replace. Resolves after one attempt, and never rejects. */
+  protect(state: SeenState): Promise<void> {
+    this.#pending.push({ state, isRoutine: false, isGivenUp: true, wasNewest: false });
+    this.stopWaiting();
+    return this.#queue.run(() => Promise.resolve());
   }
 
   /** Stores states, oldest first, unless another tab does. `isBusy` says that the group has not paused. */
@@ -206,12 +224,13 @@ export class HistoryWriter {
   }
 
   async #attempt(pending: PendingState, mayWait: boolean): Promise<Progress> {
-    const { state, encoded, data } = pending;
+    const { state, encoded, data, isGivenUp = false } = pending;
+    const mark = isGivenUp ? { isBeforeReplay: true } : {};
     const view = await this.#read();
     const { head, records } = view;
     for (const each of this.#pending) each.wasNewest ||= placeOf(records, each.state, this.#now) === records.length;
     const place = placeOf(records, state, this.#now);
-    if (this.#isStored(records, state) || !this.#isWanted(records, place, pending)) return 'done';
+    if (!isGivenUp && (this.#isStored(records, state) || !this.#isWanted(records, place, pending))) return 'done';
     if (await this.#guard.isDeleted(state, head)) return 'done';
     if (await this.#guard.mayMissErasure(view)) {
       if (this.#context.replicas.visible.member.refusal === null) return 'later';
@@ -233,11 +252,13 @@ export class HistoryWriter {
 
     if (twin !== undefined) {
       // With the position, the other tabs recognize the state without encoding it.
-      const put = twin === records[place] && twin.position ? [] : [{ record: { ...twin, position } }];
+      const isLocated = twin === records[place] && twin.position !== undefined;
+      const put = isLocated && !isGivenUp ? [] : [{ record: { ...twin, ...mark, ...(!isLocated && { position }) } }];
       return this.#commit(head, { remove: [], put }, state, twin.at);
     }
     const sizes = { bytes: state.bytes || bytes, storedBytes: data?.length ?? 0 };
-    const inserted = insert(records, place, { at, erasedAt, recoveries, version, form, position, checksum, ...sizes });
+    const record = { at, erasedAt, recoveries, version, form, position, checksum, ...sizes, ...mark };
+    const inserted = insert(records, place, record);
     if (inserted === null) return 'done';
     const kept = thin(inserted.records);
     const progress = await this.#commit(head, changeBetween(records, kept, data), state, inserted.at);
