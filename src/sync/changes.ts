@@ -189,12 +189,12 @@ class TrackedChanges implements Changes {
   }
 
   async #readUntilCurrent(): Promise<void> {
-    const { environment, signal } = this.#context;
+    const { environment, host, signal } = this.#context;
     this.#reading = 'stale';
     while (this.#reading === 'stale' && !signal.aborted) {
       this.#reading = 'busy';
       try {
-        await Promise.all([this.#list.read(), this.#context.host.erasures.refresh()]);
+        await Promise.all([this.#list.read(), host.erasures.refresh(), host.replacements.refresh()]);
         this.#readFailure = null;
       } catch (error) {
         this.#readFailure = { error };

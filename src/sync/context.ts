@@ -4,6 +4,7 @@ import type { Group } from '../group/group.ts';
 import type { CopyAuthor } from '../host/copy-reading.ts';
 import type { Erasures } from '../host/erasures.ts';
 import type { FailureSource } from '../host/failure-source.ts';
+import type { Replacements } from '../host/replacements.ts';
 import type { GroupId, PersonId } from '../ids.ts';
 import type { KeptTable } from '../storage/kept-table.ts';
 import type { Authorship } from '../storage/retained-log.ts';
@@ -48,6 +49,7 @@ export interface CopyContent extends CopyReplay {
 export interface SyncHost {
   readonly failures: FailureSource;
   readonly erasures: Erasures;
+  readonly replacements: Replacements;
   /** Undefined with memory or custom storage. Drafts then stay out of Web Storage too. */
   readonly table: KeptTable | undefined;
   readonly memory: GroupMemory;
@@ -115,7 +117,7 @@ export interface Sent extends Submitted<unknown> {
 
 /** Sends changes, and keeps those that fail. */
 export interface Changes extends Part {
-  /** False until the kept rows have been read. */
+  /** False until the kept rows and the stored notices have been read. */
   readonly isLoaded: boolean;
   /** `settling` counts the failures that await their review. `reported` is 1 while an immediate refusal is shown. */
   counts(): Readonly<Record<'settling' | 'waiting' | 'refused' | 'reported', number>>;

@@ -39,6 +39,7 @@ export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHo
   return {
     failures: failureSourceOf(local),
     erasures: local.erasures,
+    replacements: local.replacements,
     table: keptTableOf(database),
     memory: environment.memory.of(database.host, group.id, account),
     user: account,

@@ -30,7 +30,7 @@ export interface SyncTexts {
   /** Merged with the English labels. */
   readonly labels: SyncLabels;
 
-  /** The status line. `problems` are results of `split`, `problem`, `replayDiffers` and `askOwner`. */
+  /** The status line. `problems` are results of `split`, `problem`, `replaced`, `replayDiffers` and `askOwner`. */
   readonly status: (problems: readonly string[], unsaved: UnsavedCounts) => string;
   /** The status line while the group opens, or its kept changes are read. */
   readonly opening: (waiting: Waiting | null) => string;
@@ -40,6 +40,8 @@ export interface SyncTexts {
   readonly error: (error: unknown) => string;
   /** Two sides have each continued alone. */
   readonly split: (isSurvivor: boolean) => string;
+  /** This browser had another state than the group, and has given it up. */
+  readonly replaced?: string;
   /** The stored commands have given another state than before. */
   readonly replayDiffers: string;
   /** Replaces a way out that this user's role does not allow. */
@@ -120,7 +122,7 @@ export interface SyncTexts {
   readonly retry: (command: unknown) => string;
   /** The button that deletes a kept change. */
   readonly discard: string;
-  /** The button that ends the notice of a wrong clock, or of a split on the surviving side. */
+  /** The button that ends the notice of a wrong clock, of a replaced state, or of a split on the surviving side. */
   readonly dismiss: string;
   /** The button that closes an error or a result. */
   readonly ok: string;
@@ -203,6 +205,7 @@ function englishTexts(noun: string): AllTexts {
       isSurvivor
         ? `Somebody has continued on a separate version of this ${noun}, and is asked to join this one`
         : `This ${noun} is separate from the shared one, so the others do not get your changes`,
+    replaced: `This ${noun} looked different here than for the others, and now shows their version: check that your changes are still there, and tell the people who run this site`,
     replayDiffers: `This ${noun} differs from what was saved here before: check it, and tell the people who run this site`,
     askOwner: `if this lasts, ask an owner of this ${noun} for help`,
     size: (percent) =>

@@ -10,7 +10,6 @@ import type { SyncEnvironment } from './environment.ts';
 import { blockingError } from './kept-rows.ts';
 import { LostWork } from './lost-work.ts';
 import { mergeOptions, validateSyncOptions } from './options.ts';
-import { ReplayWatch } from './replay-watch.ts';
 import { SizeWatch } from './size-watch.ts';
 import { type StatusSource, StatusStore } from './status-store.ts';
 import type { UnsavedCounts } from './texts.ts';
@@ -33,6 +32,18 @@ export function trackerOf(group: SomeGroup, options: SomeOptions, environment: S
   return tracker.api;
 }
 
+/** Tells the other tabs what this one has stored, also while it has halted. `Changes` reads what they have stored. */
+function followReplacements(context: SyncContext): void {
+  const { group, host, environment } = context;
+  const { replacements } = host;
+  let announced = 0;
+  replacements.subscribe(() => {
+    if (replacements.writes > announced) environment.broadcast(group.id);
+    announced = replacements.writes;
+    context.changed();
+  });
+}
+
 class Tracker implements StatusSource {
   readonly api: SyncTracker<unknown>;
   readonly #context: SyncContext;
@@ -43,7 +54,6 @@ class Tracker implements StatusSource {
   readonly #lost: LostWork;
   readonly #size: SizeWatch;
   readonly #clock: ClockWatch;
-  readonly #replay: ReplayWatch;
   #options: SomeOptions;
 
   constructor(group: SomeGroup, options: SomeOptions, environment: SyncEnvironment) {
@@ -58,7 +68,6 @@ class Tracker implements StatusSource {
     this.#lost = new LostWork(withOwnSignal(context), this.#changes);
     this.#size = new SizeWatch(withOwnSignal(context));
     this.#clock = new ClockWatch(withOwnSignal(context));
-    this.#replay = new ReplayWatch(withOwnSignal(context));
     this.api = {
       getSnapshot,
       subscribe,
@@ -73,6 +82,7 @@ class Tracker implements StatusSource {
     environment.listen(({ kind }) => {
       if (kind === 'fields') changed();
     }, context.signal);
+    followReplacements(context);
     if (group.status().stopped === null) void context.host.markTracked();
     changed();
   }
@@ -90,7 +100,7 @@ class Tracker implements StatusSource {
   reconcile(hasSubscriber: boolean): void {
     const error = blockingError(this.#context);
     if (error === null) {
-      const parts = [this.#changes, this.#drafts, this.#upgrading, this.#lost, this.#size, this.#clock, this.#replay];
+      const parts = [this.#changes, this.#drafts, this.#upgrading, this.#lost, this.#size, this.#clock];
       for (const part of parts) part.reconcile();
     }
     this.#updates.watch(hasSubscriber, error && { error });
@@ -115,13 +125,13 @@ class Tracker implements StatusSource {
 
   #summary(): { readonly state: SyncStatus['state']; readonly text: string } {
     const { texts } = this.#context;
-    const problems = problemsOf(this.#context, this.#replay.differs);
+    const problems = problemsOf(this.#context);
     const unsaved = this.#unsaved();
     const text = texts.status(problems, unsaved);
     if (problems.length > 0) return { state: 'problem', text };
     if (Object.values(unsaved).some((count) => count > 0)) return { state: 'unsaved', text };
-    // What has not been read yet may be a refused or lost change.
-    const isLoaded = this.#changes.isLoaded && this.#lost.isLoaded && this.#replay.isLoaded;
+    // What has not been read yet may be a refused or lost change, or a replaced state.
+    const isLoaded = this.#changes.isLoaded && this.#lost.isLoaded;
     return isLoaded ? { state: 'saved', text } : { state: 'unsaved', text: texts.opening(null) };
   }
 

@@ -27,15 +27,26 @@ function recoveryQuestion({ group, texts }: SyncContext): SyncQuestion | null {
 }
 
 /** Returns the sentences for `SyncTexts.status`. */
-export function problemsOf(context: SyncContext, replayDiffers: boolean): string[] {
+export function problemsOf(context: SyncContext): string[] {
   const { group, host, texts } = context;
   const status = statusWithProblem(group);
   const problems: string[] = [];
   if (group.split !== null) problems.push(texts.split(group.split.isSurvivor));
-  if (replayDiffers) problems.push(texts.replayDiffers);
+  if (host.replacements.isUndismissed('lastDivergence')) problems.push(texts.replaced);
+  if (host.replacements.isUndismissed('lastReplayDifference')) problems.push(texts.replayDiffers);
   if (status !== null) problems.push(texts.problem(status));
   if (recoveryQuestion(context) !== null && !host.mayRecover()) problems.push(texts.askOwner);
   return problems;
+}
+
+const hasSplitNotice = ({ group }: SyncContext): boolean =>
+  group.split?.isSurvivor === true || group.control.owner.status().splitProblem !== undefined;
+
+/** One button ends all sentences of the status line that only inform. */
+async function dismiss(context: SyncContext): Promise<void> {
+  const { group, host } = context;
+  if (hasSplitNotice(context)) group.dismissSplit();
+  if (host.replacements.hasUndismissed) await host.replacements.dismiss();
 }
 
 export function waysOut(context: SyncContext, updates: Updates): NoticeAction[] {
@@ -44,8 +55,8 @@ export function waysOut(context: SyncContext, updates: Updates): NoticeAction[] 
   // Yielding and recovering stop the group, which continues when it is opened again.
   const reopen = (): void => updates.reopen();
 
-  if (group.split?.isSurvivor || group.control.owner.status().splitProblem !== undefined) {
-    actions.push(context.action(texts.dismiss, () => group.dismissSplit()));
+  if (hasSplitNotice(context) || host.replacements.hasUndismissed) {
+    actions.push(context.action(texts.dismiss, () => dismiss(context)));
   }
   if (group.split?.isSurvivor === false) {
     actions.push(context.action(texts.join, () => group.yieldToSurvivor().then(reopen), 'primary'));

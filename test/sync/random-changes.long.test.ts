@@ -10,6 +10,7 @@ import { cases } from '../cases.ts';
 import { firstRules, listed, secondRules, type TrackedTab, TrackedTabs } from './tracked-tabs.ts';
 
 const steps = 150;
+const alarm = '(replaced state)';
 
 class RandomUser {
   /** The tab of each accepted change. */
@@ -18,6 +19,8 @@ class RandomUser {
   readonly stored = new Set<string>();
   readonly discarded = new Set<string>();
   readonly falselySaved = new Set<string>();
+  /** The status lines that have claimed a replaced state. The rules are deterministic, so there must be none. */
+  readonly alarms = new Set<string>();
   /** The changes that some tab has listed, and may therefore be sending. */
   readonly #shared = new Set<string>();
   readonly #world: TrackedTabs;
@@ -52,11 +55,12 @@ class RandomUser {
 
   async #open(): Promise<TrackedTab> {
     this.#world.diskMs = this.#dice.between(1, 8);
-    const tab = await this.#world.open({ rules: this.#deployed });
+    const tab = await this.#world.open({ rules: this.#deployed, texts: { replaced: alarm, replayDiffers: alarm } });
     tab.group.on('pending', (pending) => {
       for (const { command, isPersisted } of pending) if (isPersisted) this.stored.add(command);
     });
-    tab.sync.subscribe(({ state }) => {
+    tab.sync.subscribe(({ state, notices }) => {
+      for (const { text } of notices) if (text.includes(alarm)) this.alarms.add(text);
       for (const { quote = '' } of listed(tab)) this.#shared.add(quote);
       if (state !== 'saved') return;
       for (const [name, origin] of this.accepted) {
@@ -136,7 +140,8 @@ test.each(seeds)('each stored change ends applied once, listed or discarded: see
     lost: [...user.stored].filter((name) => !ends.includes(name) && !user.discarded.has(name)),
     unasked: ends.filter((name) => !user.accepted.has(name)),
     falselySaved: [...user.falselySaved],
+    alarms: [...user.alarms],
     errors: world.errors,
-  }).toEqual({ twice: [], lost: [], unasked: [], falselySaved: [], errors: [] });
+  }).toEqual({ twice: [], lost: [], unasked: [], falselySaved: [], alarms: [], errors: [] });
   expect(user.stored.size).toBeGreaterThan(5);
 });

@@ -17,6 +17,7 @@ export type FaultKind =
   | 'copy called empty'
   | 'copy unreadable'
   | 'falsely saved'
+  | 'false alarm'
   | 'shown to another user'
   | 'sent as another user'
   | 'applied twice'

@@ -15,6 +15,7 @@ export const markers = {
   lostInPart: '(incomplete copy)',
   lostNothing: '(empty copy)',
   lostUnreadable: '(unreadable copy)',
+  replayDiffers: '(replaced state)',
 } as const;
 
 /** The options that all pages of a run have. */
@@ -126,7 +127,7 @@ export class Tab {
         return command === null ? [] : { command, label, isDoubtful: false };
       });
     return {
-      texts: markers,
+      texts: { ...markers, replaced: markers.replayDiffers },
       reopen: () => this.open(),
       describe: (command) => (command.op === 'add' ? command.text : command.op),
       drafts: { command: ({ text }, state) => unlessPresent(text, state) },
@@ -160,6 +161,8 @@ export class Tab {
     if (shown.includes(markers.erased)) this.toldOfErasureAt = scheduler.now;
     this.#shown = shown;
     ledger.tell(`    ${this.name}: ${shown}`);
+    // The rules are deterministic, so no recovery, erasure or slow start may claim that a state was replaced.
+    if (shown.includes(markers.replayDiffers)) ledger.fail('false alarm', `${this.name} shows: ${shown}`);
     for (const notice of notices) {
       this.#sees(notice.quote, 'a kept change');
       // The results of `lostChanges` have no author.
