@@ -63,6 +63,12 @@ function pinnedDateOf(Original: DateConstructor): DateConstructor {
  */
 export function replace(owner: object, name: string, value: unknown): () => void {
   const before = Reflect.getOwnPropertyDescriptor(owner, name);
+  if (before?.writable === true) {
+    // An assignment is faster than a definition, and `utc` replaces about 40 properties for each command.
+    const fields = owner as Record<string, unknown>;
+    fields[name] = value;
+    return () => (fields[name] = before.value);
+  }
   if (!Reflect.defineProperty(owner, name, { value, writable: true, configurable: before?.configurable ?? true })) {
     const message =
       'a `pinned` machine cannot run where `Date`, `Math` or another built-in object is frozen: do not freeze them';
