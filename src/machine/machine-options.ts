@@ -58,7 +58,8 @@ export interface MachineOptions<State, Command, Result> {
   /**
    * Makes UTC and `en-US` the default time zone and locale of this version's schema and functions, also inside
    * packages. An explicit zone or locale still works. It does not cover `initial`, or earlier versions. Add it to a
-   * deployed machine only in a new release, or in a new `version` with `previous`. Requires `pinned`. Default: false.
+   * deployed machine only in a new release, or in the next `version` with `previous`. Requires `pinned`. Default:
+   * false.
    */
   readonly utc?: boolean;
   /**

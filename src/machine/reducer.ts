@@ -2,7 +2,7 @@
  * `defineMachine`: state machines written as reducers over plain data. A reducer takes a state and a command, and
  * returns the next state and a result.
  */
-import { orInvalid } from '../arguments.ts';
+import { invalid, orInvalid } from '../arguments.ts';
 import type { ApplyContext, AuthoredContext, MachineDefinition } from './machine.ts';
 import type {
   AnyOptions,
@@ -128,7 +128,22 @@ export function defineMachine<State, Command, Result>(
   const isRelease = orInvalid(() => given?.fingerprint !== undefined, 'options cannot be read: ');
   return isRelease
     ? (defineRelease(options) as unknown as ReducerMachine<State, Command, Result>)
-    : new Reducer(options);
+    : defineVersion(options);
+}
+
+function defineVersion<State, Command, Result>(
+  options: AnyOptions<State, Command, Result>,
+): Reducer<State, Command, Result> {
+  const reducer = new Reducer(options);
+  const { name, version } = reducer;
+  // This reducer would also apply the commands of a missing version, and nothing records whether those ran in UTC.
+  if (reducer.isUtc && (options.previous?.version ?? 0) !== version - 1) {
+    throw invalid(
+      `version ${version} of the machine ${name} has \`utc\`, so \`previous\` must be version ${version - 1}, which ` +
+        'keeps the results of earlier commands. If `flotilla release` assigns the versions, delete `version` instead',
+    );
+  }
+  return reducer;
 }
 
 function defineRelease(options: AnyOptions<unknown, unknown, unknown>): ReleaseMachine {
