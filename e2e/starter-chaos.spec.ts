@@ -52,7 +52,7 @@ test('finds a limit that only the page checks, and shrinks the failure @long', a
 test('finds Date.now() in a reducer without `pinned` @long', async () => {
   const output = await firstFailure(
     ['src/board.ts', '{ id, text }, to', '{ id, text, addedAt: Date.now() }, to'],
-    ['src/board.ts', ', pinned: true', ''],
+    ['src/board.ts', ', pinned: true, utc: true', ''],
   );
   expect(output).toMatch(/runChaos failed.*(the reducer reads the clock|not deterministic|DIVERGED)/s);
 });

@@ -1,14 +1,16 @@
-/** Runs the guides' recipes for ids and random numbers, as they are printed. */
+/** Runs the guides' recipes for ids, dates and random numbers, as they are printed. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Group, MachineDefinition } from 'flotilla';
 import { openCluster } from 'flotilla/testing';
-import { assert, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { DateTime, Settings } from 'luxon';
+import { assert, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { utcRegion, withRegion } from '../src/machine/region.ts';
 
-/** Imports the code block of `guide` that defines the machine `name`. */
+/** Imports the code block of `guide` that exports `name`. */
 async function recipe(guide: string, name: string): Promise<unknown> {
   const parts = readFileSync(`docs/guides/${guide}`, 'utf8').split(/^```.*\n/m);
-  const code = parts.find((part) => part.includes(`export const ${name} = defineMachine`));
+  const code = parts.find((part) => part.includes(`export const ${name} = `));
   if (code === undefined) throw new Error(`${guide} does not define ${name}`);
   mkdirSync('dist/recipes', { recursive: true });
   const file = resolve(`dist/recipes/${name}.ts`);
@@ -27,6 +29,14 @@ const { list } = (await recipe('state-machines.md', 'list')) as {
 const { game, shuffle } = (await recipe('determinism.md', 'game')) as {
   game: MachineDefinition<{ deck: number[] }, object, null>;
   shuffle: () => object;
+};
+const { club } = (await recipe('determinism.md', 'club')) as {
+  club: MachineDefinition<{ names: string[]; turns: string[] }, object, null>;
+};
+const weekends = (await recipe('determinism.md', 'isWeekendInLuxon')) as {
+  isWeekendInDateFns: (day: string) => boolean;
+  isWeekendInDayjs: (at: number) => boolean;
+  isWeekendInLuxon: (at: number) => boolean;
 };
 const { dice, takePart } = (await recipe('recipes.md', 'dice')) as {
   dice: MachineDefinition<Dice, object, null>;
@@ -129,5 +139,48 @@ describe('the fair roll', () => {
     await expect(eve.propose(reveal)).rejects.toThrow('not playing');
     await bob.propose({ op: 'commit', round: 1, value: 'another' });
     expect(await bob.read()).toEqual(seen);
+  });
+});
+
+describe('the club, for a user in Los Angeles', () => {
+  beforeEach(() => {
+    vi.stubEnv('TZ', 'America/Los_Angeles');
+    return () => vi.unstubAllEnvs();
+  });
+
+  test.each([
+    ['2030-03-29T23:59+01:00', false],
+    ['2030-03-30T00:00+01:00', true],
+    ['2030-03-31T23:59+02:00', true],
+    ['2030-04-01T00:00+02:00', false],
+  ])('%s is at its weekend: %s', async (time, isWeekend) => {
+    const at = Date.parse(time);
+    const { ann } = await open(club);
+    const outcome = await ann.propose({ name: 'Ann', at }).catch(String);
+    expect(outcome).toEqual(isWeekend ? expect.stringContaining('closed on weekends') : null);
+    const { isWeekendInDateFns, isWeekendInDayjs, isWeekendInLuxon } = weekends;
+    const ask = () => [isWeekendInDateFns(time.slice(0, 10)), isWeekendInDayjs(at), isWeekendInLuxon(at)];
+    expect(withRegion(utcRegion, ask)).toEqual([isWeekend, isWeekend, isWeekend]);
+  });
+
+  test('sorts the names, and gives each a turn', async () => {
+    const { ann } = await open(club);
+    for (const name of ['Zoe', 'bo', 'Örjan', 'Åsa']) await ann.propose({ name, at: 0 });
+    const { names, turns } = ann.group.state;
+    expect(names).toEqual(['Åsa', 'bo', 'Örjan', 'Zoe']);
+    expect(turns).not.toEqual(names);
+    expect(turns.toSorted()).toEqual(names.toSorted());
+  });
+
+  test.each(['page', 'rules'])("the remedies keep Luxon's caches apart if the %s come first", (first) => {
+    const { defaultLocale } = Settings;
+    onTestFinished(() => void (Settings.defaultLocale = defaultLocale));
+    Settings.resetCaches();
+    Settings.defaultLocale = 'de-DE';
+    const format = (time: DateTime) => time.plus({ days: 1 }).toLocaleString({ weekday: 'long', hour: 'numeric' });
+    const inPage = () => format(DateTime.fromMillis(0));
+    const inRules = () => withRegion(utcRegion, () => format(DateTime.fromMillis(0, { zone: 'UTC', locale: 'de-DE' })));
+    (first === 'page' ? inPage : inRules)();
+    expect([inPage(), inRules()]).toEqual(['Donnerstag, 16 Uhr', 'Freitag, 00 Uhr']);
   });
 });

@@ -26,6 +26,7 @@ export const films: MachineDefinition<Poll, Command, null> = developmentMode(
   defineMachine({
     name: 'films',
     pinned: true,
+    utc: true,
     version: 2,
     previous: withoutTitle,
     migrate: (votes) => ({ title: 'Film night', votes }),

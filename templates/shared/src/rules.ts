@@ -33,6 +33,9 @@ export function apply(state: State, command: Command): { state: State; result: n
   return { state: { guests: [...state.guests, { id, name, seats }] }, result: null };
 }
 
-// With `pinned`, `Date` and `Math.random` give `apply` the same values in every browser, and after a reload.
+// With `pinned`, the clock and `Math.random` follow from the command's log entry. With `utc`, `apply` runs in UTC and
+// `en-US`, whatever the user has set. AGENTS.md says what can still differ between browsers.
 // Under `npm run dev`, an edit of this file replays the commands with the new code.
-export const machine = developmentMode(defineMachine({ name: 'app', initial, command: schema, apply, pinned: true }));
+export const machine = developmentMode(
+  defineMachine({ name: 'app', initial, command: schema, apply, pinned: true, utc: true }),
+);
