@@ -5,25 +5,28 @@
 import { validator } from '../arguments.ts';
 import { seededRandom } from '../core/random.ts';
 import type { Entry, NodeId } from '../core/types.ts';
-import { crc32c } from '../encoding/crc32c.ts';
-import { type HostId, memberId, type PersonId } from '../ids.ts';
+import { type HostId, memberId } from '../ids.ts';
 import { findClonedTable, thawed } from '../machine/cloned-table.ts';
 import { dueContext, duePayload, dueSession } from '../machine/due-entries.ts';
 import { encodeCommand, encodeLogCommand, maxElapsedMs, sessionId } from '../machine/log-command.ts';
-import {
-  validateMachine,
-  type ApplyContext,
-  type CommandOutcome,
-  type LogPosition,
-  type MachineDefinition,
-} from '../machine/machine.ts';
+import { validateMachine, type ApplyContext, type LogPosition, type MachineDefinition } from '../machine/machine.ts';
 import { identityHint, nondeterminismHint } from '../nondeterminism.ts';
 import { decodeAt } from '../machine/pinning.ts';
 import { NotPlain } from '../machine/plain-data.ts';
 import { differenceOf } from '../machine/plain-difference.ts';
 import type { ReducerMachine } from '../machine/reducer.ts';
-import { ReplicatedMachine } from '../machine/replicated-machine.ts';
-import { type CommandPolicy, openCommandPolicy } from '../machine/command-policy.ts';
+import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
+import {
+  checksumOf,
+  differenceOfPoints,
+  isRejected,
+  members,
+  newReplica,
+  type Observation,
+  outcomeOf,
+  restoredFrom,
+  type Step,
+} from './checked-replica.ts';
 import { findDateDependence } from './date-dependence.ts';
 
 /**
@@ -67,28 +70,10 @@ export interface MachineReport {
   readonly divergences: readonly Divergence[];
 }
 
-const members = ['alice', 'bob', 'carol'] as NodeId[];
 const startTime = 1_700_000_000_000;
 const stepMs = 1000;
 /** A repeating timer never ends, so only this many scheduled commands follow each command. */
 const maxDueInARow = 100;
-
-/** The observable state of one replica after a command: the command's outcome, the state and a snapshot checksum. */
-interface Observation {
-  readonly verdict: unknown;
-  readonly state: unknown;
-  /** The next scheduled command and its time; null if there is none. */
-  readonly due: unknown;
-  /** The checksum of the snapshot; null if it cannot be written. */
-  readonly checksum: number | null;
-}
-
-/** An entry that was applied for the command at index `at`, and what it led to. */
-interface Step {
-  readonly entry: Entry;
-  readonly at: number;
-  readonly point: Observation;
-}
 
 /** The result of checking the commands with one assignment of authors. */
 interface Pass extends MachineReport {
@@ -200,19 +185,6 @@ function differenceOfReplay<State, Command, Result>(
   } catch (cause) {
     return `${place} fails (${String(cause)})`;
   }
-}
-
-/** Applies an entry to a replica, and observes all but its snapshot. */
-function outcomeOf<State, Command, Result>(
-  machine: MachineDefinition<State, Command, Result>,
-  replica: ReplicatedMachine<State, Command, Result>,
-  entry: Entry,
-): Omit<Observation, 'checksum'> {
-  const effect = replica.apply(entry, 'device');
-  const verdict = effect?.kind === 'effect' ? effect.verdict : null;
-  const isReducer = (machine as Partial<ReducerMachine<State, Command, Result>>).apply !== undefined;
-  const due = replica.nextDue.kind === 'scheduled' ? replica.nextDue : null;
-  return { verdict, state: isReducer ? replica.state : null, due };
 }
 
 /** @param authors with `permitted`, a command that would be rejected comes from another member, if that helps */
@@ -369,57 +341,6 @@ function positionOf(at: number, turn = at): LogPosition {
   // The members' wall clocks differ by an hour each.
   const wallTime = time + (turn % members.length) * 3_600_000;
   return { index: at + 1, term: 1, time, wallTime, proposer };
-}
-
-/** Attributes each command to its member, which starts the session id. Alice is the owner; the others are editors. */
-const fixedAuthors: CommandPolicy = {
-  ...openCommandPolicy,
-  authorIn: (session) => {
-    const id = session.slice(0, session.indexOf('.'));
-    return { id: id as PersonId, role: id === members[0] ? 'owner' : 'editor' };
-  },
-};
-
-/** Creates a replica of a three-member group. */
-function newReplica<State, Command, Result>(
-  machine: MachineDefinition<State, Command, Result>,
-): ReplicatedMachine<State, Command, Result> {
-  const policy = machine.hasPeople === undefined ? openCommandPolicy : fixedAuthors;
-  const replica = new ReplicatedMachine(machine, undefined, policy);
-  if (machine.hasDue?.(machine.version)) replica.dueSince = machine.version;
-  return replica;
-}
-
-function restoredFrom<State, Command, Result>(
-  machine: MachineDefinition<State, Command, Result>,
-  from: ReplicatedMachine<State, Command, Result>,
-): ReplicatedMachine<State, Command, Result> {
-  const restored = newReplica(machine);
-  restored.restore([...from.snapshot()]);
-  return restored;
-}
-
-function checksumOf(sections: Iterable<Uint8Array>): number {
-  let checksum = 0;
-  for (const section of sections) checksum = crc32c(section, checksum);
-  return checksum;
-}
-
-function differenceOfPoints(one: Observation, other: Observation): string | null {
-  const found =
-    differenceOf(plainVerdict(one.verdict), plainVerdict(other.verdict), 'verdict') ??
-    differenceOf(one.state, other.state, 'state') ??
-    differenceOf(one.due, other.due, 'due');
-  return found ?? (one.checksum === other.checksum ? null : 'snapshot');
-}
-
-/** Strips the `Error` from a rejection so that outcomes can be compared as plain data. `reason` holds its message. */
-function plainVerdict(verdict: unknown): unknown {
-  return isRejected(verdict) ? { kind: 'rejected', reason: verdict.reason } : verdict;
-}
-
-function isRejected(verdict: unknown): verdict is Extract<CommandOutcome<unknown>, { readonly kind: 'rejected' }> {
-  return typeof verdict === 'object' && verdict !== null && 'kind' in verdict && verdict.kind === 'rejected';
 }
 
 /** Calls a reducer with mutable copies of the state and command. Returns the path that it mutated, or null if none. */
