@@ -1,8 +1,9 @@
-/** What the option `strict` refuses in a new release: direct uses of a clock or of randomness that nothing pins. */
-import { reachedCode } from './reached-code.ts';
-import { memberOf, type Reference } from './references.ts';
-import { Refusal, shown } from './refusal.ts';
-import { child, children, descendants, nameOf, type Node } from './syntax.ts';
+/** Checks a new release for direct uses of a clock or of randomness that nothing pins, or that `pinned` cannot help. */
+import { findPinningGaps, type PinningGap, proposerCode } from './pinning-gaps.ts';
+import { type ReachedCode, reachedCode } from './reached-code.ts';
+import type { Reference } from './references.ts';
+import { Refusal, releaseCommand, shown } from './refusal.ts';
+import { child, descendants, nameOf, type Node } from './syntax.ts';
 import { type Part, topLevelOf } from './top-level.ts';
 import type { WorkingRules } from './working-rules.ts';
 
@@ -16,18 +17,17 @@ function describe({ name, member, parent }: Reference): string {
   return child(parent, 'arguments') === undefined ? `new ${name}()` : name;
 }
 
-/** Returns the code that runs once, before a command is proposed: defaults of a schema, and `prepare` of Redux. */
-function proposerCode(node: Node): Node[] {
-  if (node.key === 'prepare') return [node];
-  return memberOf(child(node, 'callee')) === 'default' ? children(node, 'arguments') : [];
-}
-
 function isGlobal({ module }: Part, name: string): boolean {
   const isImported = module.code.links.some(({ local }) => local === name);
   return !isImported && !topLevelOf(module).parts.some(({ names }) => names.includes(name));
 }
 
-function refuseIn(part: Part, isPinned: boolean): void {
+const pinningAdvice =
+  'Add `pinned: true` to `defineMachine`, which gives `apply` the same value at each replay. That does not help in ' +
+  '`initial`, `due` or a comparator, and does not make the time a unique id.';
+
+/** @param gaps they have advice of their own, because `pinned` is no remedy for them */
+function refuseIn(part: Part, isPinned: boolean, gaps: readonly PinningGap[]): void {
   const exempt = new Set<Node | undefined>(descendants(part.code).flatMap(proposerCode).flatMap(descendants));
   for (const reference of part.references) {
     const use = describe(reference);
@@ -35,25 +35,44 @@ function refuseIn(part: Part, isPinned: boolean): void {
     if (!(pinnable.has(use) || neverPinned.has(use)) || (canBePinned && isPinned)) continue;
     if (exempt.has(reference.parent) || !isGlobal(part, reference.name)) continue;
     const when = reference.isDeferred ? '' : ' while it loads';
+    const problem = `${shown(part.module.path)} is part of the rules and uses \`${use}\`${when}, which differs at each replay.`;
+    const texts = gaps.map(({ text }) => text);
+    if (gaps.some((gap) => gap.part === part && gap.use === use)) throw new Refusal(problem, ...texts);
     throw new Refusal(
-      `${shown(part.module.path)} is part of the rules and uses \`${use}\`${when}, which differs at each replay.`,
-      canBePinned ? 'Add `pinned: true` to `defineMachine`, which makes that safe.' : '`pinned` does not cover that.',
+      problem,
+      canBePinned ? pinningAdvice : '`pinned` does not cover that.',
       'You can use `context.wallTime` or `context.random` instead, or put the value into the command.',
+      ...texts,
     );
   }
 }
 
-/**
- * @param drafts the files of conversions. Only their `migrate` is replayed.
- * @throws Refusal
- */
-export async function refuseUnpinnedInput(
-  working: WorkingRules,
-  drafts: Iterable<string>,
-  isPinned: boolean,
-): Promise<void> {
+/** @param drafts the files of conversions. Only their `migrate` is replayed. */
+async function replayedCode(working: WorkingRules, drafts: Iterable<string>): Promise<ReachedCode[]> {
   const replayed = [reachedCode(await working.trace(), working.export)];
   for (const draft of drafts) replayed.push(reachedCode(await working.traceFrom(draft), 'migrate'));
   // Earlier releases are left out, because nobody can correct them.
-  for (const part of replayed.flatMap(({ parts }) => parts)) refuseIn(part, isPinned);
+  return replayed;
+}
+
+/**
+ * Returns warnings about the uses that `pinned` does not make safe. They are refused only with both `strict` and `utc`,
+ * because projects without that option have always been able to release them.
+ * @param options the plugin's `strict`, and the options of the machine
+ * @throws Refusal
+ */
+export async function checkUnpinnedInput(
+  working: WorkingRules,
+  drafts: Iterable<string>,
+  options: { readonly strict: boolean; readonly pinned: boolean; readonly utc: boolean },
+): Promise<string[]> {
+  const replayed = await replayedCode(working, drafts);
+  const found = replayed.flatMap(findPinningGaps);
+  // A draft can share a helper with the rules.
+  const gaps = found.filter(({ text }, i) => found.findIndex((other) => other.text === text) === i);
+  if (options.strict) for (const part of replayed.flatMap(({ parts }) => parts)) refuseIn(part, options.pinned, gaps);
+  const texts = gaps.map(({ text }) => text);
+  if (texts.length > 0 && options.strict && options.utc)
+    throw new Refusal('Nothing was released:', ...texts, `Then run ${releaseCommand} again.`);
+  return texts.map((text) => `Warning: ${text}`);
 }

@@ -1,6 +1,6 @@
 /** Code that the rules never reach is neither refused nor a reason for a release, and all other code is both. */
 import { describe, expect, test } from 'vitest';
-import { refuseUnpinnedInput } from '../../../src/vite/releases/unpinned-input.ts';
+import { checkUnpinnedInput } from '../../../src/vite/releases/unpinned-input.ts';
 import { FrozenProject } from './frozen-project.ts';
 
 const shared = 'src/shared.tsx';
@@ -118,7 +118,10 @@ describe('a migration that imports unused code of a release', () => {
 
 describe('a strict release', () => {
   const verdictOf = (project: FrozenProject, isPinned: boolean, drafts: string[] = []): Promise<string> =>
-    refuseUnpinnedInput(project.working(), drafts, isPinned).then(() => 'accepted', String);
+    checkUnpinnedInput(project.working(), drafts, { strict: true, pinned: isPinned, utc: false }).then(
+      () => 'accepted',
+      String,
+    );
 
   test.each([
     ['() => Date.now()', 'Add `pinned: true`', 'accepted'],

@@ -1,7 +1,7 @@
 /** Decides whether the groups of each parent can move to a candidate, and asks for a migration where they cannot. */
 import { Refusal, releaseCommand, shown } from '../../../src/vite/releases/refusal.ts';
 import type { Release } from '../../../src/vite/releases/release.ts';
-import { refuseUnpinnedInput } from '../../../src/vite/releases/unpinned-input.ts';
+import { checkUnpinnedInput } from '../../../src/vite/releases/unpinned-input.ts';
 import type { WorkingRules } from '../../../src/vite/releases/working-rules.ts';
 import {
   accountedMark,
@@ -68,14 +68,15 @@ export const uncheckedTypes = (reason: string): string =>
   'compared. For any other new shape, such as a field of an item in a list, run `npx flotilla release --draft`.';
 
 /**
- * Returns what could not be checked, in sentences.
+ * Returns the warnings, and what could not be checked, in sentences.
  * @throws Refusal if a migration is missing or wrong. It has then written the missing stubs.
  */
 export async function examine(examination: Examination): Promise<string[]> {
   const { project, working, frozen, parents, drafts, wantsDrafts, isDryRun } = examination;
   const evaluated = await evaluate(project, working, frozen, parents);
-  const isPinned = Reflect.get(evaluated.machine.definedBy ?? {}, 'pinned') === true;
-  if (working.isStrict) await refuseUnpinnedInput(working, drafts.values(), isPinned);
+  const isSet = (option: string): boolean => Reflect.get(evaluated.machine.definedBy ?? {}, option) === true;
+  const options = { strict: working.isStrict, pinned: isSet('pinned'), utc: isSet('utc') };
+  const warnings = await checkUnpinnedInput(working, drafts.values(), options);
   const types = await checkTypes(working.folder, frozen, parents);
   const findings = 'steps' in types ? types.steps : [];
 
@@ -107,10 +108,11 @@ export async function examine(examination: Examination): Promise<string[]> {
     throw new Refusal(heading, ...requests, `Then run ${releaseCommand} again.`);
   }
 
-  if ('skipped' in types) return [uncheckedTypes(types.skipped)];
+  if ('skipped' in types) return [...warnings, uncheckedTypes(types.skipped)];
   const untyped = unique(...findings.map((found) => found.untyped));
-  if (untyped.length === 0) return [];
+  if (untyped.length === 0) return warnings;
   return [
+    ...warnings,
     `Not checked, because the type is any or unknown: ${untyped.join(', ')}. For a new shape there, use --draft.`,
   ];
 }

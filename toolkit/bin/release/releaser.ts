@@ -153,7 +153,7 @@ export class Releaser {
 
     const isDryRun = this.#options.dryRun === true;
     const wantsDrafts = this.#options.draft === true;
-    const unchecked = await examine({
+    const remarks = await examine({
       project: this.#project,
       working,
       frozen,
@@ -166,7 +166,7 @@ export class Releaser {
     });
     const path = shown(join(folder, frozen.id));
     if (isDryRun) {
-      this.#say(`A real run would release ${shown(working.file)} as ${path}.`, ...unchecked);
+      this.#say(`A real run would release ${shown(working.file)} as ${path}.`, ...remarks);
       return;
     }
 
@@ -174,7 +174,7 @@ export class Releaser {
     const written = await readHistory(folder);
     await writeIndex(folder, written.releases);
     for (const head of written.heads) await this.#removeReleasedDrafts(head);
-    this.#say(`Released ${shown(working.file)} as ${path}.`, ...unchecked);
+    this.#say(`Released ${shown(working.file)} as ${path}.`, ...remarks);
     if (parents.length === 0) {
       this.#say(
         'This is the first release. If you have deployed other rules before, their groups halt until you freeze that',
