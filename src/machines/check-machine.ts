@@ -6,7 +6,7 @@ import { validator } from '../arguments.ts';
 import { seededRandom } from '../core/random.ts';
 import type { Entry, NodeId } from '../core/types.ts';
 import { type HostId, memberId } from '../ids.ts';
-import { findClonedTable, thawed } from '../machine/cloned-table.ts';
+import { findClonedTable } from '../machine/cloned-table.ts';
 import { dueContext, duePayload, dueSession } from '../machine/due-entries.ts';
 import { encodeCommand, encodeLogCommand, maxElapsedMs, sessionId } from '../machine/log-command.ts';
 import { validateMachine, type ApplyContext, type LogPosition, type MachineDefinition } from '../machine/machine.ts';
@@ -28,6 +28,8 @@ import {
   type Step,
 } from './checked-replica.ts';
 import { findDateDependence } from './date-dependence.ts';
+import { describeEnvironmentDependence } from './environment-dependence.ts';
+import { callFirst, FirstCalls } from './first-calls.ts';
 
 /**
  * The kind of problem that `checkMachine` found.
@@ -96,7 +98,8 @@ const aHistory = validator('a non-empty array of commands', (given) => Array.isA
  * The members take turns. If a machine with `may` rejects a command, the check is repeated, and each command then comes
  * from a member from whom the machine accepts it. A console warning lists the commands that were never applied.
  *
- * A machine whose results differ only on another day, or across a deadline, also causes a console warning.
+ * A console warning also reports a machine whose results differ only on another day, in another time zone or locale,
+ * with another sorting algorithm, or after it has changed a variable outside its state.
  * @throws RaftError INVALID_ARGUMENT if the machine is invalid or `commands` is empty
  */
 export function checkMachine<State, Command, Result>(
@@ -105,17 +108,23 @@ export function checkMachine<State, Command, Result>(
 ): MachineReport {
   validateMachine(machine, 'machine');
   aHistory(commands, 'commands');
-  const inTurn = checkPass(machine, commands, 'in-turn');
+  const firstCalls = new FirstCalls();
+  const inTurn = checkPass(machine, commands, 'in-turn', firstCalls);
   const passes = [inTurn];
   if (machine.hasPeople !== undefined && inTurn.reasons.size > 0)
-    passes.push(checkPass(machine, commands, 'permitted'));
+    passes.push(checkPass(machine, commands, 'permitted', firstCalls));
   const divergences = passes
     .flatMap((pass) => pass.divergences)
     .filter(({ kind }, i, all) => all.findIndex((other) => other.kind === kind) === i)
     .sort((a, b) => a.at - b.at);
   const nondeterminism = describeNondeterminism(divergences) ?? describeDateDependence(machine, passes);
   const identity = 'apply' in machine ? describeIdentityDependence(divergences) : null;
-  for (const warning of [describeUnapplied(commands, passes), nondeterminism, identity]) {
+  // These checks come last, so that their runs cannot change the report.
+  const variable = firstCalls.describeVariable();
+  const histories = passes.map(({ steps }) => steps);
+  const environment = (nondeterminism ?? variable) === null ? describeEnvironmentDependence(machine, histories) : [];
+  // A variable can make the machine reject valid commands.
+  for (const warning of [variable ?? describeUnapplied(commands, passes), nondeterminism, identity, ...environment]) {
     // oxlint-disable-next-line no-console -- tests compare whole reports, so a report cannot have further fields
     if (warning !== null) console.warn(`flotilla: checkMachine: the machine ${machine.name} ${warning}`);
   }
@@ -192,6 +201,7 @@ function checkPass<State, Command, Result>(
   machine: MachineDefinition<State, Command, Result>,
   commands: readonly Command[],
   authors: 'in-turn' | 'permitted',
+  firstCalls: FirstCalls,
 ): Pass {
   // Only reducers have a plain state, and can be called without a log.
   const reducer = machine as Partial<ReducerMachine<State, Command, Result>>;
@@ -218,8 +228,10 @@ function checkPass<State, Command, Result>(
   const straight = newReplica(machine);
   let restored = newReplica(machine);
   const steps: Step[] = [];
-  const run = (entry: Entry, at: number, command: Command | null, context: ApplyContext): Observation => {
-    note('in-place', at, changedInPlace(reducer, straight.state, command, context));
+  const run = (entry: Entry, at: number, command: Command | null, newContext: () => ApplyContext): Observation => {
+    const context = newContext();
+    const first = callFirst(reducer, straight.state, command, context, newContext);
+    note('in-place', at, first?.mutated ?? null);
     if (reducer.apply !== undefined) {
       const clone = findClonedTable(straight.state, command as Command, (...given) =>
         reducer.apply?.(...given, context),
@@ -227,6 +239,7 @@ function checkPass<State, Command, Result>(
       note('cloned-table', at, clone);
     }
     const point = pointAfter(straight, entry, at);
+    if (first !== null) firstCalls.add(at, first, point);
     if (isRejected(point.verdict) && point.verdict.cause instanceof NotPlain)
       note('unwritable', at, point.verdict.reason);
     if (straight.nextDue.kind === 'failed') note('due', at, straight.nextDue.error.message);
@@ -256,8 +269,8 @@ function checkPass<State, Command, Result>(
     const position = authors === 'permitted' ? permittedPosition(payload, at) : positionOf(at);
     const entry = history.append(payload, position);
     const author = straight.policy.authorIn(`${position.proposer}.`);
-    const random = seededRandom(at);
-    const { verdict } = run(entry, at, straight.commandOf(entry), { ...position, author, version, random });
+    const newContext = (): ApplyContext => ({ ...position, author, version, random: seededRandom(at) });
+    const { verdict } = run(entry, at, straight.commandOf(entry), newContext);
     if (isRejected(verdict)) reasons.set(at, verdict.reason);
     else if (verdict === null) reasons.set(at, 'the machine halted, for example because it ran out of stack');
     else applied.push(at);
@@ -267,13 +280,10 @@ function checkPass<State, Command, Result>(
       if (due.kind !== 'scheduled' || due.at > until) break;
       const time = Math.max(due.at, straight.time ?? 0);
       const dueEntry = history.dueEntry(at, time - (straight.time ?? 0), time);
-      const context = dueContext(dueEntry, { time, wallTime: time, version }, author !== undefined);
-      run(
-        dueEntry,
-        at,
-        attempt(at, 'due', () => decodeAt(machine, due.command, context)),
-        context,
-      );
+      const newDueContext = (): ApplyContext =>
+        dueContext(dueEntry, { time, wallTime: time, version }, author !== undefined);
+      const dueCommand = attempt(at, 'due', () => decodeAt(machine, due.command, newDueContext()));
+      run(dueEntry, at, dueCommand, newDueContext);
     }
   }
 
@@ -341,24 +351,6 @@ function positionOf(at: number, turn = at): LogPosition {
   // The members' wall clocks differ by an hour each.
   const wallTime = time + (turn % members.length) * 3_600_000;
   return { index: at + 1, term: 1, time, wallTime, proposer };
-}
-
-/** Calls a reducer with mutable copies of the state and command. Returns the path that it mutated, or null if none. */
-function changedInPlace<State, Command>(
-  reducer: Partial<ReducerMachine<State, Command, unknown>>,
-  state: State,
-  command: Command | null,
-  context: ApplyContext,
-): string | null {
-  if (reducer.apply === undefined || command === null) return null;
-  const stateCopy = thawed(state) as State;
-  const commandCopy = thawed(command) as Command;
-  try {
-    reducer.apply(stateCopy, commandCopy, context);
-  } catch {
-    // The reducer may have mutated its arguments before it threw.
-  }
-  return differenceOf(state, stateCopy, 'state') ?? differenceOf(command, commandCopy, 'command');
 }
 
 /** Enough readings of a real clock to see it advance. Under fake timers it never does. */

@@ -241,7 +241,7 @@ describe.each(['real', 'fake'])("a reducer and today's date, with %s timers", (t
       initial: [] as unknown[],
       apply(state, due: Date, { time, wallTime }) {
         logged.push(new Date());
-        const entry = [new Date(time), new Date(wallTime).getDay(), new Date(due), due instanceof Date];
+        const entry = [new Date(time), new Date(wallTime).getUTCDay(), new Date(due), due instanceof Date];
         return { state: [...state, entry], result: wallTime > due.getTime() };
       },
     });

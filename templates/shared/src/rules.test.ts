@@ -1,6 +1,6 @@
 import { checkMachine } from 'flotilla/machines';
 import { checkMachineHistory, openCluster, runChaos } from 'flotilla/testing';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { options } from './group.ts';
 import { apply, type Command, freeSeats, initial, machine, maxSeats } from './rules.ts';
 
@@ -18,7 +18,9 @@ test('refuses a duplicate', () => {
 });
 
 test('the reducer is deterministic', () => {
+  const warn = vi.spyOn(console, 'warn'); // names a dependence on the time zone, the locale or the browser
   expect(checkMachine(machine, [join('a', 1), join('b', 2), remove('a')]).divergences).toEqual([]);
+  expect(warn).not.toHaveBeenCalledWith(expect.stringContaining('not deterministic'));
 });
 
 test('no seat is taken twice during random faults', { timeout: 60_000 }, async () => {
