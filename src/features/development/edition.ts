@@ -14,6 +14,7 @@ import { decodeAt } from '../../machine/pinning.ts';
 import { isDate } from '../../machine/plain-data.ts';
 import { differenceOf } from '../../machine/plain-difference.ts';
 import type { ReducerMachine } from '../../machine/reducer.ts';
+import { EnvironmentCheck } from './environment-check.ts';
 import type { FirstOutcomes } from './first-outcomes.ts';
 import { IdentityCheck, type Outcome } from './identity-check.ts';
 
@@ -32,6 +33,17 @@ const replayCheckAllowanceMs = 200;
 /** Whether a command comes from the log, or is replayed from the journal. */
 type Source = 'log' | 'journal';
 
+declare const process: { readonly env: { readonly NODE_ENV?: string } };
+
+/** Returns null in a page without a bundler. In a production build, bundlers see that the check is unused. */
+function newEnvironmentCheck(): EnvironmentCheck | null {
+  try {
+    return process.env.NODE_ENV === 'production' ? null : new EnvironmentCheck();
+  } catch {
+    return null;
+  }
+}
+
 export class Edition {
   readonly code: AnyDefinition;
   readonly #loadedAt = Date.now();
@@ -40,6 +52,7 @@ export class Edition {
   /** The parts of states that `#hasNewEmptyObject` has visited. */
   readonly #visited = new WeakSet<object>();
   readonly #identity: IdentityCheck | null;
+  readonly #environment = newEnvironmentCheck();
   #replayChecksMs = 0;
   #tableChecksMs = 0;
   #nextCheck = 0;
@@ -50,11 +63,16 @@ export class Edition {
     this.#identity = IdentityCheck.of(code);
   }
 
-  /** Applies a committed command. Warns if it loses a `Table`, depends on identity, or fails only since an edit. */
+  /**
+   * Applies a committed command. Warns if it loses a `Table`, depends on identity or on the browser, or fails only
+   * since an edit.
+   */
   apply(instance: AnyInstance, body: Uint8Array, context: ApplyContext, source: Source): CommandResult<unknown> {
     const isChecked = 'apply' in this.code && instance.form === this.code.version;
     const before = isChecked ? instance.state : null;
-    const checkIdentity = (outcome: Outcome): void => {
+    const fork = isChecked ? instance.fork?.() : undefined;
+    const check = (outcome: Outcome): void => {
+      if (fork !== undefined) this.#checkEnvironment(fork, body, context);
       if (source === 'journal' && this.#replayChecksMs > replayCheckAllowanceMs) return;
       const start = Date.now();
       this.#checkIdentity(instance, before, body, context, outcome);
@@ -65,13 +83,18 @@ export class Edition {
       this.#outcomes.record(context, true);
       if (isChecked && !this.#warned.has('table') && this.#hasNewEmptyObject([instance.state, applied.result]))
         this.#checkTables(before, body, context);
-      if (isChecked) checkIdentity({ rejection: null, state: instance.state, result: applied.result });
+      if (isChecked) check({ rejection: null, state: instance.state, result: applied.result });
       return applied;
     } catch (cause) {
       if (this.#outcomes.record(context, false)) this.skipped(`the earlier command at index ${context.index}`, cause);
-      if (isChecked && !isExhaustion(cause)) checkIdentity({ rejection: reasonOf(cause), state: before });
+      if (isChecked && !isExhaustion(cause)) check({ rejection: reasonOf(cause), state: before });
       throw cause;
     }
+  }
+
+  #checkEnvironment(before: AnyInstance, body: Uint8Array, context: ApplyContext): void {
+    if (this.#warned.has('determinism')) return;
+    for (const [cause, warning] of this.#environment?.find(before, body, context) ?? []) this.warn(cause, warning);
   }
 
   #checkIdentity(
