@@ -53,6 +53,7 @@ export const everyKind: PlainStatus = statusOf(
   { ...notice('unstored', texts.unstored), quote: 'Eva Novak' },
   notice('update', texts.available, { label: texts.reload, tone: 'primary' }),
   notice('size', texts.size(85)),
+  notice('clock', texts.wrongClock(7_200_000), { label: texts.dismiss }),
   { ...notice('waiting', texts.waits, { label: texts.discard }), quote: 'Femi Ade' },
   lost,
   refused('W'.repeat(100)),
