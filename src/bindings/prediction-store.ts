@@ -1,6 +1,6 @@
 /**
  * The pending commands with their predictions, as a store for `usePredictions`. A prediction depends only on the
- * committed state, the clock and the commands before it, so a command that is appended to the list predicts only itself.
+ * committed state, the clock and the commands before it, so a command that is appended predicts only itself.
  */
 import type { Prediction } from '../group/predictions.ts';
 import type { PendingCommand } from '../group/proposing.ts';

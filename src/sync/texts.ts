@@ -6,7 +6,9 @@ import type { PendingUpgrade } from '../group/versions.ts';
 /** A step that needs a confirmation: its button, the paragraphs of its dialog, and the button that confirms it. */
 export type SyncQuestion = readonly [button: string, ...paragraphs: string[], confirmation: string];
 
-/** Accessible names by kind (`update`, `size`, `clock`, `waiting`, `lost`, `refused`, `result`), and the button `close`. */
+/**
+ * Accessible names by kind (`update`, `size`, `clock`, `waiting`, `lost`, `refused`, `result`), and the button `close`.
+ */
 export type SyncLabels = Readonly<Record<string, string>>;
 
 /** What is not saved. No change is counted twice. */
