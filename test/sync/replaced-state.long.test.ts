@@ -282,6 +282,19 @@ describe('C19 a replay that differs', () => {
     expect(await club.lineOf(second)).not.toContain(replayed);
   });
 
+  test('is noticed if it ends a divergence that began with the last of many commands', async () => {
+    const club = await Club.start();
+    const bo = await club.open();
+    withholdSnapshots();
+    for (let i = 0; i < 10; i++) {
+      await club.tabs.outcome(club.ann.propose('monday'));
+      await club.tabs.pass(300);
+    }
+    await club.book('friday');
+    expect(haltOf(bo)).toBe('DIVERGED');
+    await club.track(await club.reload(bo, berlin)).shows(replayed);
+  });
+
   test('is not remembered in development mode', async () => {
     const club = await Club.start();
     vi.stubEnv('NODE_ENV', 'development');
