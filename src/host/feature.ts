@@ -71,7 +71,7 @@ export interface GroupFeature {
   onGroupChanged?(): void;
   /** Called after each change of the member that owns the links. */
   onMemberChanged?(): void;
-  /** Called when a replica gives up a state that differs from the group's. The group's snapshot waits for the result. */
+  /** Called when a replica gives up a state that differs from the group's. The snapshot waits for the result. */
   onStateGivenUp?(replica: AnyReplica): Promise<void>;
   /** Returns this feature's fields of `group.status()`. Call `group.control.changed()` when they change. */
   status?(): Pick<

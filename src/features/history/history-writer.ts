@@ -136,7 +136,7 @@ export class HistoryWriter {
     });
   }
 
-  /** Stores and protects a state that the group's is about to replace. Resolves after one attempt, and never rejects. */
+  /** Stores and protects a state that is about to be replaced. Resolves after one attempt, and never rejects. */
   protect(state: SeenState): Promise<void> {
     this.#pending.push({ state, isRoutine: false, isGivenUp: true, wasNewest: false });
     this.stopWaiting();
