@@ -7,7 +7,8 @@ import type { PendingUpgrade } from '../group/versions.ts';
 export type SyncQuestion = readonly [button: string, ...paragraphs: string[], confirmation: string];
 
 /**
- * Accessible names by kind (`update`, `size`, `clock`, `waiting`, `lost`, `refused`, `result`), and the button `close`.
+ * Accessible names by kind (`update`, `size`, `waiting`, `lost`, `refused`, `result`), and the button `close`. Other
+ * kinds, such as `clock`, have a name only if you give them one.
  */
 export type SyncLabels = Readonly<Record<string, string>>;
 
@@ -191,7 +192,6 @@ function englishTexts(noun: string): AllTexts {
     labels: {
       update: `Update of the ${noun}`,
       size: `Size of the ${noun}`,
-      clock: 'Clock of this device',
       waiting: `Waiting changes to the ${noun}`,
       lost: `Lost changes to the ${noun}`,
       refused: `Refused changes to the ${noun}`,

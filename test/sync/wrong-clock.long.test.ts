@@ -50,7 +50,9 @@ test.each([
   await first.reload();
   const { group, sync, notices } = track(first);
   await cluster.advance(3000);
-  expect(sync.getSnapshot()).toMatchObject({ state: 'saved', labels: { clock: 'Clock of this device' } });
+  expect(sync.getSnapshot().state).toBe('saved');
+  // Applications compare the released labels as a whole.
+  expect(sync.getSnapshot().labels).not.toHaveProperty('clock');
   expect(notices()[0]?.text).toContain(words);
   expect(sync.submit(now() + errorMs).error?.userMessage).toBe('The sign-up is closed.');
 

@@ -36,7 +36,8 @@ export interface CommandGateInit {
 export function admitCommands(init: CommandGateInit, proposer: NodeId, payloads: readonly Uint8Array[]): number | null {
   const { raft, table, peers, missedTime } = init;
   if (votersOf(raft.configuration).some((id) => table.wasRemoved(hostOf(id)))) return null;
-  // Its link stays open for a moment. Its commands would have no effect, but every log would store an erased user's text.
+  // A removed browser's link stays open for a moment. Its commands would have no effect, but every member would store
+  // them, even after an erasure.
   if (table.wasRemoved(hostOf(proposer)) && payloads.some((bytes) => operationIn(bytes) === null)) return null;
   if (!table.isEnabled && payloads.some((bytes) => isIncompleteBegin(init, bytes) || isEarlyBegin(init, bytes)))
     return null;
