@@ -9,9 +9,14 @@ import { warnOnce } from '../group/ignored-options.ts';
 import { divergenceCauses } from '../member/snapshots/state-comparison.ts';
 import { SerialQueue } from '../queue.ts';
 import type { GroupChange, GroupRecord, Replacement } from '../storage/database.ts';
-import type { FeatureContext } from './feature-context.ts';
-import type { AnyReplica, GroupFeature } from './feature.ts';
+import type { AnyReplica, GroupFeature, OpeningGroup } from './feature.ts';
 import { hasOtherUser } from './other-user.ts';
+import type { ReplicaSwitch } from './replica-switch.ts';
+
+interface ReplacementContext extends Pick<OpeningGroup, 'machine' | 'platform' | 'record'> {
+  readonly replicas: ReplicaSwitch;
+  readonly features: readonly GroupFeature[];
+}
 
 const kinds = ['lastDivergence', 'lastReplayDifference'] as const;
 
@@ -24,7 +29,7 @@ const idOf = ({ key, at }: Replacement): string => `${key}@${at}`;
 export class Replacements implements GroupFeature {
   /** Counts this tab's writes, after each of which the other tabs should read again. */
   writes = 0;
-  readonly #context: FeatureContext;
+  readonly #context: ReplacementContext;
   readonly #queue = new SerialQueue();
   readonly #listeners = new Set<() => void>();
   readonly #warned = new Set<string>();
@@ -39,7 +44,7 @@ export class Replacements implements GroupFeature {
   /** The replica whose state the application read before the last switch. */
   #shown: AnyReplica | undefined;
 
-  constructor(context: FeatureContext) {
+  constructor(context: ReplacementContext) {
     this.#context = context;
     this.#stored = context.record;
     this.#dismissed = new Set(context.record.dismissedReplacements);
