@@ -54,6 +54,8 @@ const modules: Readonly<Record<string, () => string>> = {
   'Bound.svelte': () => boundComponent('svelte'),
   'Bound.vue': () => boundComponent('vue'),
   'room.js': roomModule,
+  'club.ts': () => blockOf('docs/guides/determinism.md', 'ts', 'const club'),
+  'weekends.ts': () => blockOf('docs/guides/determinism.md', 'ts', 'isWeekendInLuxon'),
 };
 
 /** Returns a plugin that provides the short examples as `virtual:readme/...` modules. */

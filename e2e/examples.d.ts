@@ -32,3 +32,15 @@ declare module 'virtual:readme/Bound.vue' {
   const bound: Component;
   export default bound;
 }
+
+declare module 'virtual:readme/club.ts' {
+  import type { ReducerMachine } from 'flotilla';
+
+  export const club: ReducerMachine<{ names: string[]; turns: string[] }, { name: string; at: number }, null>;
+}
+
+declare module 'virtual:readme/weekends.ts' {
+  export function isWeekendInDateFns(day: string): boolean;
+  export function isWeekendInDayjs(at: number): boolean;
+  export function isWeekendInLuxon(at: number): boolean;
+}

@@ -120,12 +120,14 @@ export interface BrowserInit {
   readonly more?: readonly string[];
   /** Default arguments of Playwright that are left out. */
   readonly without?: string[];
+  /** The user's time zone and locale, if not those of this machine. */
+  readonly region?: { readonly timezoneId: string; readonly locale: string };
 }
 
 /** Opens a browser with its own profile on disk, since an ordinary context keeps IndexedDB in memory. */
 export function openBrowser(
   profile: string,
-  { kind, launcher, more = [], without = [] }: BrowserInit = {},
+  { kind, launcher, more = [], without = [], region }: BrowserInit = {},
 ): Promise<BrowserContext> {
   return chromium.launchPersistentContext(profile, {
     executablePath: launcher ?? ensureChromium(kind),
@@ -133,5 +135,6 @@ export function openBrowser(
     args: [...chromiumArguments(), ...more],
     ignoreDefaultArgs: without,
     viewport: { width: 1100, height: 800 },
+    ...region,
   });
 }

@@ -1,0 +1,79 @@
+/**
+ * A page with the rules from "Run the rules in UTC" in docs/guides/determinism.md. It joins the invite in its address,
+ * or else creates a group.
+ */
+import { addDays } from 'date-fns/addDays';
+import dayjs from 'dayjs';
+import { DateTime, Settings } from 'luxon';
+import { club } from 'virtual:readme/club.ts';
+import { isWeekendInDateFns, isWeekendInDayjs, isWeekendInLuxon } from 'virtual:readme/weekends.ts';
+import { createGroup, defineMachine, type Group, hasInvite, joinGroup } from '../../src/index.ts';
+
+interface Booking {
+  readonly name: string;
+  readonly at: number;
+  /** The calendar day at the club. */
+  readonly day: string;
+}
+
+/** What plain JavaScript and each library say about a booking. */
+interface Findings {
+  readonly isWeekend: boolean[];
+  /** 02:30 on the following day, in the default zone. */
+  readonly nextNight: number[];
+}
+
+interface State {
+  readonly club: typeof club.initial;
+  readonly findings: Findings[];
+}
+
+const initial: State = { club: club.initial, findings: [] };
+
+function nextNightOf(day: string): number[] {
+  const text = `${day}T02:30`;
+  const [year = 0, month = 0, date = 0] = day.split('-').map(Number);
+  const written = new Date(`${month}/${date}/${year}, 2:30:00 AM`);
+  return [
+    new Date(year, month - 1, date + 1, 2, 30).getTime(),
+    written.setDate(written.getDate() + 1),
+    addDays(text, 1).getTime(),
+    dayjs(text).add(1, 'day').valueOf(),
+    DateTime.fromISO(text).plus({ days: 1 }).toMillis(),
+  ];
+}
+
+const machine = defineMachine({
+  name: 'club',
+  pinned: true,
+  utc: true,
+  initial,
+  apply(state, { name, at, day }: Booking, context) {
+    let next = state.club;
+    try {
+      next = club.apply(state.club, { name, at }, context).state;
+    } catch {
+      // The findings record the refusal.
+    }
+    const isWeekend = [next === state.club, isWeekendInDateFns(day), isWeekendInDayjs(at), isWeekendInLuxon(at)];
+    const findings = [...state.findings, { isWeekend, nextNight: nextNightOf(day) }];
+    return { state: { club: next, findings }, result: null };
+  },
+});
+
+export interface ClubPage {
+  readonly opened: Promise<Group<State, Booking, null>>;
+  /** Returns the zone and the locale that Luxon uses outside the rules. */
+  readonly regionOfPage: () => string;
+}
+
+Settings.defaultLocale = navigator.language;
+const options = { machine, iceServers: [] };
+const signaling = new URLSearchParams(location.search).get('signaling') ?? '';
+
+Object.assign(globalThis, {
+  opened: hasInvite(location.href)
+    ? joinGroup({ ...options, invite: location.href })
+    : createGroup({ ...options, signaling }),
+  regionOfPage: () => `${DateTime.now().zoneName} ${DateTime.now().locale}`,
+} satisfies ClubPage);
