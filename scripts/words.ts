@@ -6,7 +6,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { shellComments } from './docs/shell-comments.ts';
+import { shellComments } from './shared/shell-comments.ts';
 
 const comment = /\/\*[\s\S]*?\*\/|(?<=^|\s)\/\/.*$/gm;
 /** The end of a path is enough: comments and pages write `core/log.ts`, or `log.ts`. */

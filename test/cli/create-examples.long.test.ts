@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join, posix } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { shellComments } from '../../scripts/docs/shell-comments.ts';
+import { shellComments } from '../../scripts/shared/shell-comments.ts';
 import { findLibrary, listExamples, packLibrary } from '../../toolkit/bin/create/library.ts';
 import { projectFrom, projectFromTemplate, projectName } from '../../toolkit/bin/create/project-files.ts';
 import { writeProject } from '../../toolkit/bin/create/project-folder.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { shellComments } from '../../scripts/docs/shell-comments.ts';
+import { shellComments } from '../../scripts/shared/shell-comments.ts';
 
 const block = (language: string, ...lines: readonly string[]): string =>
   [`\`\`\`${language}`, ...lines, '```', ''].join('\n');
