@@ -67,7 +67,7 @@ export function replace(owner: object, name: string, value: unknown): () => void
     // An assignment is faster than a definition, and `utc` replaces about 40 properties for each command.
     const fields = owner as Record<string, unknown>;
     fields[name] = value;
-    return () => (fields[name] = before.value);
+    return () => void (fields[name] = before.value);
   }
   if (!Reflect.defineProperty(owner, name, { value, writable: true, configurable: before?.configurable ?? true })) {
     const message =
