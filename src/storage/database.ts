@@ -175,7 +175,7 @@ export interface GroupRecord {
   readonly dismissedReplacements?: readonly string[];
 }
 
-/** The replacement of a state by a different one. @internal */
+/** The replacement of a state by a different one. */
 export interface Replacement {
   /** Identifies the difference, by log index and digests. */
   readonly key: string;
