@@ -194,7 +194,9 @@ test('P47 an edited reducer is reported at every visit, and the commands are off
   const view = await visit({ lostChanges }, edited);
   expect([labelsOf(view), view.state]).toEqual([[['last', 'mine', 'hers']], 'unsaved']);
   await view.press(add, 'last', 'mine', 'hers');
-  expect([(await copies()).length, view.buttons]).toEqual([1, ['Discard']]);
+  // The edited reducer ignores the added commands, and Ann's applies them, so this page's state is replaced too (C32).
+  expect([(await copies()).length, view.buttons]).toEqual([1, ['Dismiss', 'Discard']]);
+  expect(view.text).toContain('looked different here');
   expect(view.text).toContain('reads differently');
 });
 
