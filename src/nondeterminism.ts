@@ -37,3 +37,12 @@ export function withShiftedDate<Value>(action: () => Value, shift = (time: numbe
     Reflect.set(RealDate.prototype, 'constructor', constructor);
   }
 }
+
+/** Enough readings of a real clock to see it advance. Under fake timers it never does. */
+const maxClockReadings = 1_000_000;
+
+/** Busy-waits until `Date.now()` has advanced, so that a machine that reads the clock gives different results. */
+export function letTimePass(): void {
+  const start = Date.now();
+  for (let i = 0; i < maxClockReadings && Date.now() - start < 2; i++);
+}

@@ -10,7 +10,7 @@ import { findClonedTable } from '../machine/cloned-table.ts';
 import { dueContext, duePayload, dueSession } from '../machine/due-entries.ts';
 import { encodeCommand, encodeLogCommand, maxElapsedMs, sessionId } from '../machine/log-command.ts';
 import { validateMachine, type ApplyContext, type LogPosition, type MachineDefinition } from '../machine/machine.ts';
-import { identityHint, nondeterminismHint } from '../nondeterminism.ts';
+import { identityHint, letTimePass, nondeterminismHint } from '../nondeterminism.ts';
 import { decodeAt } from '../machine/pinning.ts';
 import { NotPlain } from '../machine/plain-data.ts';
 import { differenceOf } from '../machine/plain-difference.ts';
@@ -351,13 +351,4 @@ function positionOf(at: number, turn = at): LogPosition {
   // The members' wall clocks differ by an hour each.
   const wallTime = time + (turn % members.length) * 3_600_000;
   return { index: at + 1, term: 1, time, wallTime, proposer };
-}
-
-/** Enough readings of a real clock to see it advance. Under fake timers it never does. */
-const maxClockReadings = 1_000_000;
-
-/** Busy-waits until `Date.now()` has advanced, so that a machine that reads the clock gives different results. */
-function letTimePass(): void {
-  const start = Date.now();
-  for (let i = 0; i < maxClockReadings && Date.now() - start < 2; i++);
 }

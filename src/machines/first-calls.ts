@@ -7,7 +7,7 @@ import { thawed } from '../machine/cloned-table.ts';
 import type { ApplyContext } from '../machine/machine.ts';
 import { differenceOf } from '../machine/plain-difference.ts';
 import type { ReducerMachine } from '../machine/reducer.ts';
-import { withShiftedDate } from '../nondeterminism.ts';
+import { letTimePass, withShiftedDate } from '../nondeterminism.ts';
 import { isRejected, type Observation } from './checked-replica.ts';
 
 /** What a call has returned: null if it has thrown, and otherwise the state and the result, if they are retained. */
@@ -68,6 +68,8 @@ function differenceOfCalls(one: Returned, other: Returned): string | null {
 
 /** Returns whether a call always returns this, unlike one that reads the clock or random numbers. */
 function isSettled(returned: Returned, repeat: () => Returned): boolean {
+  // All repetitions can fit into one millisecond, and a module that has kept `Date.now` does not see a shifted date.
+  letTimePass();
   for (let i = 0; i < confirmations; i++) if (differenceOfCalls(returned, repeat()) !== null) return false;
   return differenceOfCalls(returned, withShiftedDate(repeat)) === null;
 }

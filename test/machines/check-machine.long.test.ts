@@ -279,6 +279,14 @@ describe('a command that `may` refuses', () => {
     expect(warnings).toEqual([expect.stringContaining('`Date.now()`')]);
   });
 
+  test('does not take a clock that the reducer has kept for a variable', () => {
+    const { now } = Date;
+    const apply = () => ({ state: now(), result: null });
+    // A millisecond must end right after the first call, which happens only in some runs.
+    for (let i = 0; i < 200; i++) checkMachine(defineMachine({ name: 'clock', initial: 0, apply }), [null]);
+    expect(warnings.filter((warning) => warning.includes('changes a variable'))).toEqual([]);
+  });
+
   test('causes a warning if no author can apply it, as does a command that the reducer rejects', () => {
     expect(checkMachine(quiz(Date.now), ['join', 'ban', 'answer'])).toEqual({ rejected: 2, divergences: [] });
     expect(warnings).toEqual([expect.stringMatching(/never applied 2 of 3.*\[1].*not allow.*\[2].*not open/s)]);
