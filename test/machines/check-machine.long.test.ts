@@ -281,9 +281,12 @@ describe('a command that `may` refuses', () => {
 
   test('does not take a clock that the reducer has kept for a variable', () => {
     const { now } = Date;
-    const apply = () => ({ state: now(), result: null });
-    // A millisecond must end right after the first call, which happens only in some runs.
-    for (let i = 0; i < 200; i++) checkMachine(defineMachine({ name: 'clock', initial: 0, apply }), [null]);
+    // Repeated, because the wrong warning needs all later calls to fit into one millisecond.
+    for (let i = 0; i < 20; i++) {
+      let calls = 0;
+      const apply = () => ({ state: calls++ === 0 ? now() - 1 : now(), result: null });
+      checkMachine(defineMachine({ name: 'clock', initial: 0, apply }), ['tick']);
+    }
     expect(warnings.filter((warning) => warning.includes('changes a variable'))).toEqual([]);
   });
 
