@@ -23,7 +23,13 @@ export const optimistic: Measure = (report, { rounds = 7 }) => {
     const machine = new ReplicatedMachine(definition);
     const list = Array.from({ length: pending }, (_, i): ProposalHandle => {
       const payload = encodeCommand(definition, 7919 * i);
-      const rest = { time: 1, wallTime: 1, sequence: null, outboxState: 'not-kept' as const, withdraw: () => false };
+      const rest = {
+        time: 1,
+        wallTime: 1,
+        sequence: null,
+        outboxState: 'not-persisted' as const,
+        withdraw: () => false,
+      };
       return { payload, appliedAt: null, ...rest };
     });
     let index = 0;

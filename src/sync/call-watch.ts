@@ -51,7 +51,7 @@ export class CallWatch {
       const settled = proposing.settledOf(proposal);
       if (settled === undefined) continue;
       const call = this.#calls.get(settled) ?? this.#follow(proposal, settled);
-      if (proposal.outboxState === 'kept') call.setStored(true);
+      if (proposal.outboxState === 'persisted') call.setStored(true);
     }
   }
 
@@ -73,7 +73,7 @@ export class CallWatch {
 
   #failed({ proposal, isTaking }: Call, error: RaftError): boolean | Promise<boolean> {
     // The outbox has the command, or exchanges it for a row.
-    if (proposal.outboxState === 'kept') return true;
+    if (proposal.outboxState === 'persisted') return true;
     if (isTaking || error.code === 'ABORTED') return false;
     return this.#review.keepUnstored(proposal, error);
   }

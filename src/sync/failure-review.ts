@@ -80,9 +80,9 @@ export class FailureReview {
     if (!own.isStored) this.#own.delete(row.id);
     this.#context.changed();
     if (own.isStored) return true;
-    if (removed === false || proposal.outboxState === 'not-kept') return this.#put(this.#judge(row, own));
+    if (removed === false || proposal.outboxState === 'not-persisted') return this.#put(this.#judge(row, own));
     // The next opening restores a stored command, and finds its outcome again.
-    return proposal.outboxState === 'kept' || this.#keepInterrupted(proposal, error);
+    return proposal.outboxState === 'persisted' || this.#keepInterrupted(proposal, error);
   }
 
   #unlessStopped(removed: Promise<boolean>): Promise<boolean | 'stopped'> {
@@ -97,7 +97,7 @@ export class FailureReview {
     const reported = this.#kept.get(proposal);
     if (reported !== undefined) return reported;
     if (error.code === 'SIGNED_OUT') return false;
-    if (error.outcome === 'unknown' && proposal.outboxState === 'on-its-way')
+    if (error.outcome === 'unknown' && proposal.outboxState === 'persisting')
       return this.#keepInterrupted(proposal, error);
     return this.#put(this.#failedRow(this.#list.newId(), proposal, error));
   }

@@ -21,7 +21,7 @@ export function rejectionError(verdict: Extract<CommandOutcome<never>, { readonl
 }
 
 /** Whether a command is persisted in the outbox, and so survives a restart: not stored, being written, or durable. */
-export type OutboxState = 'not-kept' | 'on-its-way' | 'kept';
+export type OutboxState = 'not-persisted' | 'persisting' | 'persisted';
 
 /** An outcome that is reported once the log up to `index` is stored on enough disks. */
 interface HeldOutcome<Result = unknown> {
@@ -130,7 +130,7 @@ export class Proposal<Result> implements RestoredProposal<Result>, ProposalTimes
   readonly expiry: Expiry | null;
   sequence: number | null = null;
   index: Index | undefined = undefined;
-  outboxState: OutboxState = 'not-kept';
+  outboxState: OutboxState = 'not-persisted';
   /** The command's number in the outbox; null if it was not added to an outbox. */
   outboxNumber: number | null = null;
   /** Whether a copy was sent in a separate session, so that the command may take effect without a sequence number. */

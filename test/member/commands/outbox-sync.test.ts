@@ -186,7 +186,7 @@ describe('the outbox', () => {
     const noRoom = new RaftError('QUOTA_EXCEEDED', 'there is no room');
     store.complete(noRoom);
     expect(outcomes).toEqual([{ kind: 'failed', error: noRoom }]);
-    expect(proposals.list).toMatchObject([{ sequence: 1, outboxState: 'on-its-way' }]);
+    expect(proposals.list).toMatchObject([{ sequence: 1, outboxState: 'persisting' }]);
     proposals.tick();
     expect(store.complete()).toMatchObject({
       add: [{ number: 1 }],
@@ -262,7 +262,7 @@ describe('the outbox', () => {
     proposals.assignSequences();
     const { proposals: next, add } = run(store);
     expect(next.list.map(({ payload, sequence, outboxState }) => [...payload, sequence, outboxState])).toEqual([
-      [2, 2, 'kept'],
+      [2, 2, 'persisted'],
     ]);
     // Nothing is sent until the replica has caught up with the group.
     expect([next.wantsToContinue, next.nextBatch(1)]).toEqual([true, null]);
@@ -490,7 +490,7 @@ class RestlessTab {
 
   #end(isClosed: boolean): void {
     for (const { outboxState, payload } of this.#proposals.list)
-      if (outboxState === 'kept') this.kept.add(idOf(payload));
+      if (outboxState === 'persisted') this.kept.add(idOf(payload));
     if (isClosed) this.#proposals.failAll((outcome) => new RaftError('CLOSED', 'it was closed', { outcome }));
     while (this.#store.changes.length > 0 && (isClosed || this.#chance(50))) this.#store.complete();
     this.#store.crash();
@@ -509,7 +509,7 @@ class RestlessTab {
       this.#store.crash();
       proposals.moveTo(new Outbox({ storage: this.#store, keepsNew: true }));
       const notKept = proposals.list.filter(
-        ({ sequence, outboxState }) => sequence === null && outboxState === 'not-kept',
+        ({ sequence, outboxState }) => sequence === null && outboxState === 'not-persisted',
       );
       expect(notKept).toEqual([]);
     }
