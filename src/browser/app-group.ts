@@ -64,7 +64,7 @@ function remember(machine: string, id: GroupId): void {
 
 const noSuchGroup = (remedy: string): RaftError =>
   new RaftError('NO_SUCH_GROUP', `this browser has neither the group nor an invite to it: ${remedy}`, {
-    userMessage: 'This is not on this device. Ask for an invite link.',
+    userMessage: 'You have not joined in this browser yet. Ask for an invite link, and open it here.',
   });
 
 async function abandonedJoins(): Promise<readonly GroupId[]> {

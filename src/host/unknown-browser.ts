@@ -25,7 +25,7 @@ function explain({ id, policy: { links } }: UnknownMember, { account }: GroupRec
   return {
     summary: `the group does not list this browser, as after a recovery or restore that lost its admission: ${remedy}`,
     userMessage:
-      'The others no longer recognize this device, probably because an earlier version of the data was restored. ' +
+      'This device is no longer recognized, probably because an earlier version of the data was restored. ' +
       `Your copy is still saved here. ${userRemedy}`,
   };
 }

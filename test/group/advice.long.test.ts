@@ -15,9 +15,9 @@ const controlled = defineMachine({ ...rules, may: 'editor' });
 const userMessage = (error: unknown): string => (error as RaftError).userMessage;
 
 test.each([
-  ['invites', { machine: open }, /^This did not go through\. Waiting for 1 of 2 browsers: .*Ann/],
-  ['access control', { machine: controlled }, /^This did not go through\. Waiting for 1 of 2 browsers: .*Ann/],
-  ['an outbox', { machine: open, outbox: true }, /may still go through\. Waiting for 1 of 2 browsers/],
+  ['invites', { machine: open }, /^This did not go through\. Waiting for Ann .*or someone else to open/],
+  ['access control', { machine: controlled }, /^This did not go through\. Waiting for Ann .*or someone else to open/],
+  ['an outbox', { machine: open, outbox: true }, /may still go through\. Waiting for Ann .*or someone else/],
   ['accounts', { machine: controlled, server: true }, /^This did not go through\. The server cannot be reached/],
 ])('with %s, a timeout says what the group waits for', async (_, options, sentence) => {
   const cluster = await openCluster({ members: 3, ...options });
@@ -41,7 +41,7 @@ test('a membership change that times out says what the group waits for', async (
   second.close();
   await tabs.pass(10_000);
   const removal = last.members.remove(first.memberId).catch(userMessage);
-  expect(await tabs.outcome(removal)).toContain('Waiting for 1 of 2 browsers');
+  expect(await tabs.outcome(removal)).toContain('Waiting for one more person');
 });
 
 test.each([
@@ -60,7 +60,7 @@ test.each([
     await cluster.advance(10_000);
   }
   const sentence = await last.propose(null).catch(userMessage);
-  for (const part of ['Waiting for 2 of 4 browsers', ...names]) expect(sentence).toContain(part);
+  for (const part of ['Waiting for any 2 of ', ...names]) expect(sentence).toContain(part);
 });
 
 test.each(['invite', 'readOnlyInvite'] as const)(
@@ -75,7 +75,7 @@ test.each(['invite', 'readOnlyInvite'] as const)(
     await tabs.pass(10_000);
     const newcomer = await tabs.opened(tabs.open(3).join(list, last[kind]));
     await tabs.pass(10_000);
-    expect(newcomer.status().noLeader).toMatch(/until enough of the people|1 of 2 browsers/);
+    expect(newcomer.status().noLeader).toMatch(/until enough of the people|one more person/);
   },
 );
 

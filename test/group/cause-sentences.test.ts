@@ -81,7 +81,10 @@ const table: { readonly [Of in Kind]: readonly Row<Of>[] } = {
   'no-quorum': [
     [{ missing: [absent('Ann')], needed: 1 }, 'nothing', "Ann's browser"],
     [{ missing: [absent(null)], needed: 1 }, 'nothing', 'another browser'],
-    [{ missing: [absent('Ann'), absent(null)], needed: 1 }, 'nothing', '1 of 2 browsers: Ann, browser 2'],
+    [{ missing: [absent('Ann'), absent(null)], needed: 1 }, 'nothing', 'for Ann or someone else to'],
+    [{ missing: ['Ann', 'Ben'].map(absent), needed: 2 }, 'nothing', 'for Ann and Ben to'],
+    [{ missing: ['Ann', null, null].map(absent), needed: 2 }, 'nothing', 'for any 2 of Ann and 2 others to'],
+    [{ missing: [null, null, null].map(absent), needed: 2 }, 'nothing', 'for 2 more people to'],
   ],
   electing: [[{}, 'nothing']],
   'too-few-copies': [[{ required: 2, available: 1 }, 'nothing', 'another device']],
@@ -113,7 +116,7 @@ const rows = keysOf(table).flatMap((kind) =>
 
 /** What a sentence must not mention, because some group with that premise lacks it. */
 const unfounded: Record<Premise, RegExp> = {
-  nothing: /server|invite|link|sign in|account/,
+  nothing: /server|invite|link|sign in|account|connecti\w+ to the others/,
   signaling: /server's|invite|link|sign in|account/,
   server: /invite|link|sign in|account/,
   invite: /server's|sign in|account/,

@@ -53,7 +53,7 @@ describe('the quorum', () => {
     const lostAt = world.clock.wallTime();
     const { quorum, noLeader } = world.group(leader).status();
     expect(quorum).toEqual({ reached: false, since: lostAt, missing: followers });
-    expect(noLeader).toMatch(/^waiting for 1 of 2 browsers: /);
+    expect(noLeader).toMatch(/^waiting for one more person to open this page/);
     world.clock.pass(10_000);
     expect(world.group(leader).status().quorum.since).toBe(lostAt);
 
@@ -80,12 +80,12 @@ describe('the quorum', () => {
 describe('the noLeader message', () => {
   test('is shown during an election', async () => {
     const world = groups();
-    expect(world.group('a').status().noLeader).toBe('reconnecting to the others');
+    expect(world.group('a').status().noLeader).toBe('reconnecting');
     world.loses = ({ kind }) => kind === 'RequestPreVoteResponse';
     const isCandidate = (name: string): boolean => world.group(name).status().member.role === 'pre-candidate';
     await world.until(() => ['a', 'b', 'c'].some(isCandidate), 'a candidate');
     const candidate = ['a', 'b', 'c'].find(isCandidate) ?? '';
-    expect(world.group(candidate).status().noLeader).toBe('reconnecting to the others');
+    expect(world.group(candidate).status().noLeader).toBe('reconnecting');
   });
 
   test('is shown while this tab waits to join', async () => {

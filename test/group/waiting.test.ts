@@ -26,7 +26,7 @@ test('includes the date if the browser went offline on an earlier day', () => {
 test('states how many of the offline browsers are needed, with or without their names', () => {
   const all = [away('Ann', new Date(2026, 4, 3, 8, 4)), away(null, null)];
   expect(describeMissingVoters(all, 1, now)).toBe(
-    'waiting for 1 of 2 browsers: Ann (offline since 08:04), browser 2; reopen this page there to continue',
+    'waiting for Ann (offline since 08:04) or someone else to open this page in the browser they used before, so that changes can be saved',
   );
   expect(describeMissingVoters([away(null, null)], 1, now)).toMatch(/^waiting for another browser: /);
 });

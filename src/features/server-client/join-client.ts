@@ -42,7 +42,7 @@ const errorCodes: ReadonlyMap<unknown, RaftErrorCode> = new Map<string, RaftErro
 
 const userMessage: Partial<Record<RaftErrorCode, string>> = {
   NOT_ALLOWED: 'You do not have access to this. Check that you are signed in.',
-  NO_SUCH_GROUP: 'This does not exist yet.',
+  NO_SUCH_GROUP: 'There is nothing here yet. Check the link, or come back later.',
 };
 
 /** Signing in does not help a page whose origin is refused. */

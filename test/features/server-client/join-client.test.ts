@@ -11,7 +11,7 @@ test.each([
   ['origin', 'The server does not accept connections from this site. Contact the people who run it.'],
   ['other-user', 'Someone else has signed in on this device. Reload the page to continue.'],
   ['removed', 'Your access has been removed.'],
-  ['no-group', 'This does not exist yet.'],
+  ['no-group', 'There is nothing here yet. Check the link, or come back later.'],
 ])('the refusal %s tells the user %j', async (code, userMessage) => {
   const { publicKey: serverKey } = await makeServerKey();
   const target = {
