@@ -127,7 +127,7 @@ class Tracker implements StatusSource {
     const { texts } = this.#context;
     const problems = problemsOf(this.#context);
     const unsaved = this.#unsaved();
-    const text = texts.status(problems, unsaved);
+    const text = texts.status(problems, unsaved, this.#changes.counts().refused);
     if (problems.length > 0) return { state: 'problem', text };
     if (Object.values(unsaved).some((count) => count > 0)) return { state: 'unsaved', text };
     // What has not been read yet may be a refused or lost change, or a replaced state.

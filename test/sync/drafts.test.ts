@@ -110,7 +110,7 @@ test('the status line counts a refused text once', async () => {
   const tab = await browser.open();
   const line = (): string | undefined => tab.sync.getSnapshot().notices[0]?.text;
   tab.sync.submit(['title', 'Too long']);
-  expect(line()).toBe('You have 1 unsaved change to review');
+  expect(line()).toBe('Your change was not saved');
   tab.page.setEditedFields(1);
   expect(line()).toBe('You have unsaved text in a field');
   tab.page.setEditedFields(0);
