@@ -34,9 +34,6 @@ interface OwnFailure extends Failure {
 const interruptedId = ({ wallTime, payload }: ProposalHandle): string =>
   `interrupted.${Math.floor(wallTime)}.${crc32c(payload)}`;
 
-/** Whether an outbox may have a row's command too, so that a retry could send it twice. */
-export const isInterrupted = ({ id }: KeptRow): boolean => id.startsWith('interrupted.');
-
 export class FailureReview {
   /** The commands that the tracker has proposed. */
   readonly submitted: WeakSet<ProposalHandle> = new WeakSet();
@@ -63,7 +60,7 @@ export class FailureReview {
   }
 
   #unreviewedOfOthers(): readonly KeptRow[] {
-    return this.#list.rows.filter(({ id, review }) => !review && !this.#own.has(id));
+    return this.#list.ofKind(null).filter(({ id }) => !this.#own.has(id));
   }
 
   async #receive(failure: Failure): Promise<boolean> {

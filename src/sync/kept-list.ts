@@ -5,6 +5,7 @@
  */
 import type { KeptRow } from '../storage/kept-table.ts';
 import type { SyncContext } from './context.ts';
+import { kindOf, type RowKind } from './kept-rows.ts';
 import { whenUserChanges } from './user-change.ts';
 
 /** How long a frozen tab can hold up the others. The lock only avoids repeated work: tombstones give the safety. */
@@ -24,6 +25,13 @@ function isRow(row: Partial<KeptRow> | null | undefined): boolean {
 
 const inOrder = (one: KeptRow, other: KeptRow): number => one.time - other.time || (one.id < other.id ? -1 : 1);
 
+interface SortedRows {
+  readonly all: readonly KeptRow[];
+  readonly byKind: Map<RowKind | null, readonly KeptRow[]>;
+  /** An erasure, or the tracker from before a reopening, changes the page's memory without telling this list. */
+  readonly countInMemory: number;
+}
+
 export class KeptList {
   readonly #context: SyncContext;
   readonly #idPrefix: string;
@@ -34,6 +42,8 @@ export class KeptList {
   #turn: Promise<unknown> = Promise.resolve();
   /** The rows whose write is in flight. */
   readonly #writing = new Set<KeptRow>();
+  /** Null after a change. */
+  #sorted: SortedRows | null = null;
   isLoaded: boolean;
 
   constructor(context: SyncContext) {
@@ -53,9 +63,25 @@ export class KeptList {
     return `${this.#idPrefix}.${String(++this.#lastNumber).padStart(8, '0')}`;
   }
 
+  /** The same array until the list changes. */
   get rows(): readonly KeptRow[] {
-    const byId = new Map([...this.#stored, ...this.#context.host.memory.rows]);
-    return [...byId.values()].sort(inOrder);
+    return this.#sort().all;
+  }
+
+  /** Returns the rows of one kind: the same array until the list changes. */
+  ofKind(kind: RowKind | null): readonly KeptRow[] {
+    const { all, byKind } = this.#sort();
+    const rows = byKind.get(kind) ?? all.filter((row) => kindOf(row) === kind);
+    byKind.set(kind, rows);
+    return rows;
+  }
+
+  #sort(): SortedRows {
+    const inMemory = this.#context.host.memory.rows;
+    if (this.#sorted?.countInMemory === inMemory.size) return this.#sorted;
+    const byId = new Map([...this.#stored, ...inMemory]);
+    this.#sorted = { all: [...byId.values()].sort(inOrder), byKind: new Map(), countInMemory: inMemory.size };
+    return this.#sorted;
   }
 
   /** The rows whose write has failed, here or before the group was reopened. */
@@ -88,9 +114,10 @@ export class KeptList {
     const { rows, taken } = await host.table.read(group.id);
     for (const id of taken) this.#forget(id);
     const valid = rows.filter((row) => isRow(row) && !this.isTaken(row.id));
-    const listed = valid.filter(({ user = host.user }) => user === host.user);
+    const isOwn = ({ user = host.user }: KeptRow): boolean => user === host.user;
+    const listed = valid.filter(isOwn);
     // A stopped tab of the previous user can write after her group has been deleted (P25).
-    const late = valid.filter((row) => !listed.includes(row)).map(({ id }) => ({ group: group.id, take: id }));
+    const late = valid.filter((row) => !isOwn(row)).map(({ id }) => ({ group: group.id, take: id }));
     if (late.length > 0 && group.status().stopped === null) host.table.write(late).catch(() => undefined);
     this.#stored = new Map(listed.map((row) => [row.id, row]));
     this.isLoaded = true;
@@ -101,10 +128,10 @@ export class KeptList {
    * Runs `step` on freshly read rows, while no other step of this browser runs. Calls must not be nested.
    * @throws RaftError STORAGE_FAILED, or the error that has stopped the group
    */
-  locked<Value>(step: () => Promise<Value>): Promise<Value> {
+  locked<Value>(step: () => Promise<Value>, waitMs: number = lockWaitMs): Promise<Value> {
     const result = this.#turn.then(async () => {
       const { environment, host, group } = this.#context;
-      const release = host.table && (await environment.lock(`flotilla.kept.${group.id}`, lockWaitMs));
+      const release = host.table && (await environment.lock(`flotilla.kept.${group.id}`, waitMs));
       try {
         await this.read();
         const { stopped } = group.control.replica().member;
@@ -168,14 +195,25 @@ export class KeptList {
     return true;
   }
 
-  /** Like `take`, but a full disk does not keep the user from deleting a row that never reached it. */
-  async discard(id: string): Promise<void> {
+  discard(id: string): Promise<void> {
+    return this.discardAll([id]);
+  }
+
+  /**
+   * Like `take`, but skips the rows that another tab has taken, and a full disk does not keep the user from deleting
+   * rows that never reached it.
+   */
+  async discardAll(ids: readonly string[]): Promise<void> {
     try {
-      await this.take([id]);
+      if (await this.take(ids)) return;
     } catch (error) {
-      if (this.isOnDisk(id)) throw error;
-      this.wereTaken([id]);
+      const unstored = ids.filter((id) => !this.isOnDisk(id));
+      if (unstored.length > 0) this.wereTaken(unstored);
+      if (unstored.length < ids.length) throw error;
+      return;
     }
+    const left = ids.filter((id) => !this.isTaken(id));
+    if (left.length < ids.length) await this.discardAll(left);
   }
 
   /** Records that a transaction of this tab has taken rows. */
@@ -193,6 +231,7 @@ export class KeptList {
 
   /** Updates the status, and the count that a sign-out reads. */
   changed(): void {
+    this.#sorted = null;
     const { memory, failures } = this.#context.host;
     const unstored = [...memory.rows.values()].filter(
       ({ id, review }) => review?.fate !== 'result' && !this.isOnDisk(id),

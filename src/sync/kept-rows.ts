@@ -11,6 +11,17 @@ export interface Readable {
   readonly command: unknown;
 }
 
+export type RowKind = 'waiting' | 'refused' | 'result';
+
+/** The kind of a row's notice; null before its review. */
+export function kindOf({ review }: KeptRow): RowKind | null {
+  if (!review) return null;
+  return review.fate === 'waiting' || review.fate === 'result' ? review.fate : 'refused';
+}
+
+/** Whether an outbox may have a row's command too, so that a retry could send it twice. */
+const isInterrupted = ({ id }: KeptRow): boolean => id.startsWith('interrupted.');
+
 /** Distinguishes texts in an id, which must not contain them. */
 export const checksumOf = (text: string): number => crc32c(new TextEncoder().encode(text));
 
@@ -63,8 +74,13 @@ export function describeRow(context: SyncContext, row: KeptRow): string | undefi
   const readable = commandOf(context, row);
   if (readable !== null) return describeCommand(context, readable.command);
   const raw = row.payload && decodeCommand(context.group.control.machine, row.payload);
+  return raw ? describeUnchecked(context, raw.command) : undefined;
+}
+
+/** Like `describeCommand`, for a command that may not match this code's schema. */
+export function describeUnchecked({ options }: SyncContext, command: unknown): string | undefined {
   try {
-    return raw ? onlyText(context.options.describe?.(raw.command)) : undefined;
+    return onlyText(options.describe?.(command));
   } catch {
     // `describe` was not written for this command, so its error is no fault of the application.
     return undefined;
@@ -97,6 +113,17 @@ export function waitingReview(context: SyncContext, text: string | undefined): K
 export function awaitsOwnRules(context: SyncContext, { review, payload, error }: KeptRow): boolean {
   if (review?.fate !== 'waiting' || payload === undefined) return false;
   return review.awaits === ownRules(context) || error?.code === 'UPGRADE_REQUIRED';
+}
+
+/** Whether the option `retry` can be asked to make a command from a row's text. */
+export function canRebuild({ options }: SyncContext, row: KeptRow): boolean {
+  return options.retry !== undefined && row.review?.text !== undefined && !isInterrupted(row);
+}
+
+/** Whether a row may be retried although its user has not looked at it. With an unknown outcome, it could run twice. */
+export function isSafeToRetry(context: SyncContext, row: KeptRow): boolean {
+  if (row.error?.outcome === 'unknown' || awaitsOwnRules(context, row)) return false;
+  return canRebuild(context, row) || commandOf(context, row) !== null;
 }
 
 /**

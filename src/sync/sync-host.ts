@@ -5,7 +5,7 @@ import { keptTableOf } from '../storage/kept-table-of.ts';
 import { rootOf } from '../transport/signaling/access-token.ts';
 import type { SomeGroup, SyncHost } from './context.ts';
 import type { SyncEnvironment } from './environment.ts';
-import { previewCommand } from './preview-command.ts';
+import { startPreview } from './preview-command.ts';
 import { awaitsComparison, decidedOffers, forgetCopy, readCopy } from './stored-copies.ts';
 
 /** A group's address comes from its invite, so a preview that opens a production link is connected to production. */
@@ -49,7 +49,9 @@ export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHo
     isPrimary: () => local.replicas.isPrimary(),
     mayRecover: () => mayRecover(local),
     appliedIndex: () => replica().member.appliedIndex,
-    preview: (command, rules) => previewCommand(group, command, rules),
+    preview: (command, rules) => startPreview(group, rules).apply(command),
+    startPreview: () => startPreview(group, 'in-force'),
+    isOutboxOmitted: () => local.options.outbox === undefined && !local.proposals.keepsNew,
     awaitsComparison: () => awaitsComparison(local),
     readCopy: (id) => readCopy(local, id),
     decidedOffers: (id) => decidedOffers(local, id),

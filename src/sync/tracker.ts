@@ -1,6 +1,7 @@
 /** Assembles the parts that protect a user's work in one group, and computes their common status. */
 import { invalid, validator } from '../arguments.ts';
 import type { RaftError } from '../errors.ts';
+import { warnOnce } from '../group/ignored-options.ts';
 import { createChanges } from './changes.ts';
 import { ClockWatch } from './clock-watch.ts';
 import type { Changes, Drafts, SomeGroup, SomeOptions, SyncContext, Updates } from './context.ts';
@@ -13,10 +14,13 @@ import { mergeOptions, validateSyncOptions } from './options.ts';
 import { SizeWatch } from './size-watch.ts';
 import { type StatusSource, StatusStore } from './status-store.ts';
 import type { UnsavedCounts } from './texts.ts';
-import type { Draft, SubmitOptions, Submitted, SyncStatus, SyncTracker } from './types.ts';
+import type { Draft, SubmitOptions, Submitted, SyncNotice, SyncStatus, SyncTracker } from './types.ts';
 import { createUpdates } from './updates.ts';
 import { Upgrading } from './upgrading.ts';
 import { problemsOf, waysOut } from './ways-out.ts';
+
+const missingOutboxWarning =
+  'trackSync cannot keep pending changes across a reload, because the group has no outbox: open it with `outbox: true`, or with `outbox: false` to accept that';
 
 const trackers = /* @__PURE__ */ new WeakMap<SomeGroup, Tracker>();
 
@@ -82,6 +86,7 @@ class Tracker implements StatusSource {
     environment.listen(({ kind }) => {
       if (kind === 'fields') changed();
     }, context.signal);
+    if (context.host.isOutboxOmitted()) warnOnce(new Set(), missingOutboxWarning);
     followReplacements(context);
     if (group.status().stopped === null) void context.host.markTracked();
     changed();
@@ -110,16 +115,18 @@ class Tracker implements StatusSource {
     const error = blockingError(this.#context);
     if (error !== null) return this.#blockedBy(error);
     const { state, text } = this.#summary();
-    const line = { id: 'status', kind: 'status', text, actions: waysOut(this.#context, this.#updates) };
+    const line: SyncNotice = { id: 'status', kind: 'status', text, actions: waysOut(this.#context, this.#updates) };
     const parts = [this.#upgrading, this.#updates, this.#size, this.#clock, this.#lost, this.#changes];
-    return { state, notices: [line, ...parts.flatMap((part) => part.notices())], labels: this.#context.texts.labels };
+    // `concat` copies a long list as a block, which `flatMap` does not.
+    const notices = [line].concat(...parts.map((part) => part.notices()));
+    return { state, notices, labels: this.#context.texts.labels };
   }
 
   /** An outdated page still accepts changes, so it shows that they wait. */
   #blockedBy(error: RaftError): SyncStatus {
     const status = this.#updates.blockedBy(error);
     if (error.code !== 'UPGRADE_REQUIRED') return status;
-    const waiting = this.#changes.notices().filter(({ kind }) => kind === 'waiting');
+    const waiting = this.#changes.notices().filter(({ kind, list }) => (list?.kind ?? kind) === 'waiting');
     return { ...status, notices: [...status.notices, ...waiting] };
   }
 

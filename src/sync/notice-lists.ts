@@ -1,0 +1,79 @@
+/**
+ * Lists the notices of changes, and adds a summary to each long list, with the actions for all of its changes. No notice
+ * is omitted here, because an application's own view may count them. The default view shows the first few.
+ */
+import type { PendingCommand } from '../group/proposing.ts';
+import type { KeptRow } from '../storage/kept-table.ts';
+import { keptNotice, unlikelyNotice } from './change-notices.ts';
+import type { ChangeSender } from './change-sender.ts';
+import type { SyncContext } from './context.ts';
+import type { KeptList } from './kept-list.ts';
+import { blockingError, isSafeToRetry, kindOf, type RowKind } from './kept-rows.ts';
+import { NoticeCache, shortListLength } from './notice-cache.ts';
+import type { NoticeAction, SyncNotice } from './types.ts';
+
+export class NoticeLists {
+  readonly #context: SyncContext;
+  readonly #list: KeptList;
+  readonly #sender: ChangeSender;
+  readonly #kept: NoticeCache<KeptRow>;
+  readonly #unlikely: NoticeCache<PendingCommand<unknown, unknown>>;
+  /** Whether a list has a row that is safe to retry. */
+  readonly #canRetry = new WeakMap<readonly KeptRow[], boolean>();
+
+  constructor(context: SyncContext, list: KeptList, sender: ChangeSender) {
+    this.#context = context;
+    this.#list = list;
+    this.#sender = sender;
+    this.#kept = new NoticeCache((row) => keptNotice(context, list, sender, row));
+    this.#unlikely = new NoticeCache((entry) => unlikelyNotice(context, entry));
+  }
+
+  notices(): SyncNotice[] {
+    const { group } = this.#context;
+    const isBlocked = blockingError(this.#context) !== null;
+    const unlikely = isBlocked ? [] : this.#unlikely.of(group.pending, group.status());
+    const summaries = [this.#summary('waiting'), this.#summary('refused', unlikely.length), this.#summary('result')];
+    return this.#kept.of(this.#list.rows, isBlocked).concat(unlikely, ...summaries);
+  }
+
+  #summary(kind: RowKind, pendingCount = 0): readonly SyncNotice[] {
+    const { texts } = this.#context;
+    const rows = this.#list.ofKind(kind);
+    const count = rows.length + pendingCount;
+    if (count <= shortListLength) return [];
+    const text = { waiting: texts.manyWaiting, refused: texts.manyRefused, result: texts.manyResults }[kind](count);
+    const actions = rows.length === 0 ? [] : this.#actions(kind, rows);
+    return [{ id: `summary.${kind}`, kind: 'summary', text, actions, list: { kind, showMore: texts.showMore } }];
+  }
+
+  /** The actions apply to `rows`, which the user was told about, and to no row that arrives later. */
+  #actions(kind: RowKind, rows: readonly KeptRow[]): readonly NoticeAction[] {
+    const context = this.#context;
+    const { texts } = context;
+    const remove = (): Promise<void> => this.#discard(kind, rows);
+    if (kind === 'result') return [context.action(texts.dismissAll, remove)];
+    const discard = context.action(texts.discardAll(rows.length), remove, 'danger');
+    const canRetry = this.#canRetry.get(rows) ?? rows.some((row) => isSafeToRetry(context, row));
+    this.#canRetry.set(rows, canRetry);
+    return canRetry ? [context.action(texts.retryAll, () => this.#retry(kind, rows), 'primary'), discard] : [discard];
+  }
+
+  /** Returns the ids of the rows that are still in the list of `kind`. */
+  #remaining(kind: RowKind, rows: readonly KeptRow[]): readonly string[] {
+    return rows.flatMap(({ id }) => {
+      const current = this.#list.get(id);
+      return current !== undefined && kindOf(current) === kind ? id : [];
+    });
+  }
+
+  #discard(kind: RowKind, rows: readonly KeptRow[]): Promise<void> {
+    return this.#list.locked(() => this.#list.discardAll(this.#remaining(kind, rows)));
+  }
+
+  /** Resolves with a sentence if changes stay listed, because the button would otherwise seem to have done nothing. */
+  async #retry(kind: RowKind, rows: readonly KeptRow[]): Promise<string | undefined> {
+    await this.#sender.retryAll(rows.map(({ id }) => id));
+    return this.#remaining(kind, rows).length > 0 ? this.#context.texts.notAllRetried : undefined;
+  }
+}
