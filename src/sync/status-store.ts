@@ -1,6 +1,7 @@
 /** The store of a `SyncStatus`. It computes the status on demand, and keeps its identity while its content is equal. */
 import type { Clock } from '../clock.ts';
 import { derivedStore, Observable, type ReadableStore } from '../observable.ts';
+import { isSameNotice } from './notice-cache.ts';
 import type { SyncStatus } from './types.ts';
 
 export interface StatusSource {
@@ -11,11 +12,21 @@ export interface StatusSource {
   revision?(): unknown;
 }
 
+function isSameStatus(one: SyncStatus, other: SyncStatus): boolean {
+  return (
+    one.state === other.state &&
+    one.notices.length === other.notices.length &&
+    one.notices.every((notice, i) => isSameNotice(notice, other.notices[i])) &&
+    JSON.stringify(one.labels) === JSON.stringify(other.labels)
+  );
+}
+
 export class StatusStore implements ReadableStore<SyncStatus> {
   readonly #source: StatusSource;
   readonly #clock: Clock;
   readonly #observable: Observable<SyncStatus>;
-  #last: { readonly status: SyncStatus; readonly content: string; readonly revision: unknown } | null = null;
+  /** `computed` equals `status`, but is newer, so the next status shares its cached notices. */
+  #last: { readonly status: SyncStatus; readonly computed: SyncStatus; readonly revision: unknown } | null = null;
   #isStale = false;
   #isScheduled = false;
   #subscribers = 0;
@@ -32,9 +43,8 @@ export class StatusStore implements ReadableStore<SyncStatus> {
     if (last !== null && !this.#isStale && last.revision === revision) return last.status;
     this.#isStale = false;
     const computed = this.#source.compute();
-    const content = JSON.stringify(computed);
-    const status = last?.content === content ? last.status : computed;
-    this.#last = { status, content, revision };
+    const status = last !== null && isSameStatus(last.computed, computed) ? last.status : computed;
+    this.#last = { status, computed, revision };
     return status;
   };
 

@@ -17,15 +17,18 @@ export class ActionView {
   readonly #button = button(() => this.#press());
   /** The space separates buttons on a page without the stylesheet. */
   readonly #root = element('span', {}, this.#button, ' ');
-  readonly #accept = button(() => void this.#run());
+  readonly #accept = button(() => void this.#run(this.#asked));
   readonly #close = button(() => this.#dialog?.close());
   readonly #failure = element('p', { role: 'alert', 'data-part': 'failure' });
   #action: NoticeAction;
+  /** The action as it was when its dialog opened. A later one with the same words can cover other changes. */
+  #asked: NoticeAction;
   #dialog: HTMLDialogElement | undefined;
   #isRunning = false;
 
   constructor(action: NoticeAction, owner: ActionOwner) {
     this.#action = action;
+    this.#asked = action;
     this.#owner = owner;
   }
 
@@ -42,7 +45,7 @@ export class ActionView {
 
   #press(): void {
     const { label, confirm } = this.#action;
-    if (confirm === undefined) void this.#run();
+    if (confirm === undefined) void this.#run(this.#action);
     else this.#ask(label, confirm.paragraphs);
   }
 
@@ -58,18 +61,19 @@ export class ActionView {
     dialog.addEventListener('close', () => dialog.remove());
     // The application's shortcuts must not act on the page behind the dialog.
     dialog.addEventListener('keydown', (event) => event.stopPropagation());
+    this.#asked = this.#action;
     this.#dialog = dialog;
     this.#root.append(dialog);
     dialog.showModal();
   }
 
-  async #run(): Promise<void> {
+  async #run(action: NoticeAction): Promise<void> {
     if (this.#isRunning) return;
     this.#setRunning(true);
     this.#failure.remove();
     this.#owner.showFailure(undefined);
     try {
-      const failure = await this.#action.run(this.#owner.ticked());
+      const failure = await action.run(this.#owner.ticked());
       if (failure === undefined) this.#dialog?.close();
       else this.#showFailure(failure);
     } finally {

@@ -1,7 +1,8 @@
 /** The default view of a `SyncStatus`: a section for each kind of notice. `showSyncStatus` and the bindings feed it. */
 import { validator } from '../../arguments.ts';
+import { shortListLength } from '../notice-cache.ts';
 import type { SyncStatus } from '../types.ts';
-import { element, KeyedViews, setAttribute, withChildren } from './elements.ts';
+import { button, element, KeyedViews, setAttribute, withChildren, withText } from './elements.ts';
 import { noticeKey, NoticeView } from './notice-view.ts';
 
 /**
@@ -9,18 +10,27 @@ import { noticeKey, NoticeView } from './notice-view.ts';
  */
 const knownKinds = ['status', 'error', 'unstored', 'update', 'size', 'clock', 'waiting', 'lost', 'refused', 'result'];
 
+const showMoreStep = 20;
+
 const validateElement = /* @__PURE__ */ validator('a DOM element', (given) => (given as Node).nodeType === 1);
 
 const viewsByElement = /* @__PURE__ */ new WeakMap<Element, StatusView>();
 
+/** The notices of one kind. A list that has a summary starts with it, and is cut off until the user asks for more. */
 class SectionView {
   readonly #kind: string;
   readonly #root: Element;
   readonly #notices = new KeyedViews(noticeKey, (notice) => new NoticeView(notice));
+  readonly #more: Element;
+  #limit = shortListLength;
 
-  constructor(kind: string) {
+  constructor(kind: string, renderAgain: () => void) {
     const hasLiveRole = kind === 'status' || kind === 'error';
     this.#kind = kind;
+    this.#more = button(() => {
+      this.#limit += showMoreStep;
+      renderAgain();
+    });
     this.#root = element('section', {
       'data-kind': kind,
       'data-reload-safe': '',
@@ -31,9 +41,13 @@ class SectionView {
 
   render({ notices, labels }: SyncStatus): Element {
     const own = notices.filter(({ kind }) => kind === this.#kind);
-    const children = this.#notices.map(own, (view, notice) => view.render(notice, labels));
+    const summary = notices.find(({ list }) => list?.kind === this.#kind);
+    if (summary === undefined) this.#limit = shortListLength;
+    const shown = summary === undefined ? own : [summary, ...own.slice(0, this.#limit)];
+    const more = summary?.list !== undefined && own.length > this.#limit && withText(this.#more, summary.list.showMore);
+    const children = this.#notices.map(shown, (view, notice) => view.render(notice, labels));
     setAttribute(this.#root, 'aria-label', labels[this.#kind]);
-    return withChildren(this.#root, children);
+    return withChildren(this.#root, [...children, more]);
   }
 }
 
@@ -42,7 +56,8 @@ export class StatusView {
   readonly root: Element;
   readonly #removal = new AbortController();
   readonly removed: AbortSignal = this.#removal.signal;
-  readonly #sections = new KeyedViews(String, (kind: string) => new SectionView(kind));
+  readonly #sections = new KeyedViews(String, (kind: string) => new SectionView(kind, () => this.#renderAgain()));
+  #status: SyncStatus | undefined;
 
   /** @throws RaftError INVALID_ARGUMENT unless `target` is an element */
   constructor(target: unknown) {
@@ -54,9 +69,10 @@ export class StatusView {
 
   render(status: SyncStatus): void {
     if (this.removed.aborted) return;
+    this.#status = status;
     const { root } = this;
     const focused = this.#focusedSection();
-    const kinds = new Set([...knownKinds, ...status.notices.map(({ kind }) => kind)]);
+    const kinds = new Set([...knownKinds, ...status.notices.map(({ kind, list }) => list?.kind ?? kind)]);
     const sections = this.#sections.map([...kinds], (view) => view.render(status));
     withChildren(root, sections);
     root.classList.toggle('flotilla-sync', true);
@@ -65,6 +81,10 @@ export class StatusView {
     // The focused button is gone. The focus stays nearby, but on no other button, which a repeated key would press.
     const nearest = [focused, ...sections].find((section) => section.isConnected && section.hasChildNodes());
     (nearest as HTMLElement | undefined)?.focus({ preventScroll: true });
+  }
+
+  #renderAgain(): void {
+    if (this.#status !== undefined) this.render(this.#status);
   }
 
   #focusedSection(): Element | undefined {
