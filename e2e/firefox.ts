@@ -2,10 +2,11 @@
  * Drives the locally installed, unmodified Firefox (Playwright needs a patched build). Implements the few WebDriver
  * BiDi commands that the tests need, over Firefox's remote agent.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { WebSocket } from 'ws';
 
 const names = ['firefox-esr', 'firefox'];
@@ -103,6 +104,15 @@ export class Firefox {
     await this.#call('webExtension.install', { extensionData: { type: 'path', path } });
   }
 
+  /** Kills the content processes of this Firefox, so that its pages end without any event. */
+  async crashTabs(): Promise<void> {
+    const { stdout } = await promisify(execFile)('ps', ['-Aww', '-o', 'pid=,args=']);
+    const ownTab = new RegExp(`^ *(\\d+) .* -parentPid ${this.#process.pid} .* tab *$`, 'gm');
+    const tabs = [...stdout.matchAll(ownTab)];
+    if (tabs.length === 0) throw new Error('Firefox has no content process');
+    for (const [, id] of tabs) process.kill(Number(id), 'SIGKILL');
+  }
+
   /** Quits Firefox gracefully, as a user would, so pages receive their unload events. */
   async quit(): Promise<void> {
     const exited = once(this.#process, 'exit');
@@ -138,6 +148,20 @@ export class FirefoxTab {
 
   async back(): Promise<void> {
     await this.#call('browsingContext.traverseHistory', { context: this.#context, delta: -1 });
+  }
+
+  async click(x: number, y: number): Promise<void> {
+    const press = ['pointerDown', 'pointerUp'].map((type) => ({ type, button: 0 }));
+    await this.#perform('pointer', [{ type: 'pointerMove', x, y }, ...press]);
+  }
+
+  async type(text: string): Promise<void> {
+    const keys = Array.from(text, (value) => ['keyDown', 'keyUp'].map((type) => ({ type, value })));
+    await this.#perform('key', keys.flat());
+  }
+
+  #perform(type: 'pointer' | 'key', actions: readonly object[]): Promise<unknown> {
+    return this.#call('input.performActions', { context: this.#context, actions: [{ type, id: type, actions }] });
   }
 
   /** Like Playwright's `page.evaluate`. */

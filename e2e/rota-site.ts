@@ -1,4 +1,4 @@
-/** The rota in `sync-apps/vue-form` as a project on the packed package, and a site that serves its deployments. */
+/** A rota in `sync-apps` as a project on the packed package, and a site that serves its deployments. */
 import { execFile } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,10 +15,10 @@ export class RotaSite {
   #port = 0;
   #server: PreviewServer | null = null;
 
-  static async create(): Promise<RotaSite> {
+  static async create(folder = 'vue-form', packages: readonly string[] = []): Promise<RotaSite> {
     const site = new RotaSite();
-    await installPackedPackage(site.#root, ['@vitejs/plugin-vue', 'vite', 'vue', 'zod']);
-    cpSync(at('e2e/sync-apps/vue-form'), site.#root, { recursive: true });
+    await installPackedPackage(site.#root, ['@vitejs/plugin-vue', 'vite', 'vue', 'zod', ...packages]);
+    cpSync(at(`e2e/sync-apps/${folder}`), site.#root, { recursive: true });
     return site;
   }
 
