@@ -9,8 +9,14 @@ export function keptTableOf({ kept }: Database): KeptTable | undefined {
   return kept && 'use' in kept ? indexedDbKept(kept) : kept;
 }
 
-/** Returns whether deleting a group would lose a kept change. A `result` only describes a saved one. */
-export async function hasKeptChanges(database: Database, group: GroupId): Promise<boolean> {
+/** Counts a group's kept changes. A `result` only describes a saved one. */
+export async function countKeptChanges(database: Database, group: GroupId): Promise<number> {
   const { rows = [], taken = [] } = (await keptTableOf(database)?.read(group)) ?? {};
-  return rows.some(({ id, review }) => review?.fate !== 'result' && !taken.includes(id));
+  const takenIds = new Set(taken);
+  return rows.filter(({ id, review }) => review?.fate !== 'result' && !takenIds.has(id)).length;
+}
+
+/** Returns whether deleting a group would lose a kept change. */
+export async function hasKeptChanges(database: Database, group: GroupId): Promise<boolean> {
+  return (await countKeptChanges(database, group)) > 0;
 }

@@ -13,7 +13,7 @@ export function BoardList() {
 
   useEffect(() => {
     // A board's page offers what its copies have.
-    listGroups({ copies: false }).then(
+    listGroups({ copies: false, countKept: true }).then(
       (groups) => setBoards(groups.filter((group) => group.machine === machine.name)),
       setError,
     );
