@@ -58,7 +58,7 @@ export interface Replica<State, Command, Result> {
   readonly resyncError?: RaftError | null;
   /** Whether this tab has read-only access, through its invite or its role. */
   readonly isReadOnly: boolean;
-  /** `keys` is set in a group with access control. */
+  /** `keys` is set in a group with access control, and `account` if this browser has joined with one. */
   readonly record?: { readonly keys?: object; readonly account?: unknown };
   readonly traffic: { read(): TrafficMetrics };
   /** `progress` rises from 0 to 1 while the replica is catching up with its peers, and is otherwise null. */

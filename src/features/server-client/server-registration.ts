@@ -4,6 +4,7 @@
  * soon gets the group back. Called by `ServerHosting`.
  */
 import type { Clock } from '../../clock.ts';
+import { refusals } from '../../group/cause-sentences.ts';
 import type { HostingStatus } from '../../group/status.ts';
 import { Backoff } from '../../retry.ts';
 import { notHosted, refusedBy } from './hosting-refusal.ts';
@@ -73,7 +74,8 @@ export function registerWithServer(
 }
 
 function failedWith(error: unknown): HostingStatus {
-  if (error instanceof TokenFailure) return notHosted('this page could not get an access token');
+  if (error instanceof TokenFailure)
+    return notHosted('this page could not get an access token', { forUsers: refusals['token-failed'] });
   if (error instanceof PolicyFailure) {
     const forUsers = "this site's security settings block the request";
     return notHosted("this site's Content Security Policy (connect-src) blocks the request", { forUsers });

@@ -16,7 +16,7 @@ interface StoredIdentity {
 const cannotStoreKeysError = (cause?: unknown): RaftError =>
   new RaftError(
     'NOT_SUPPORTED',
-    'this browser cannot store keys, so the group is lost when the page closes: update it, or leave private mode',
+    'this browser cannot store keys, so it forgets this data when the page closes: update the browser, or leave private mode',
     { cause },
   );
 
