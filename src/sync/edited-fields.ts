@@ -1,9 +1,12 @@
 /**
  * Finds the form fields that have unsaved input, from the page's events alone, so that it works with any framework or
  * form library. It stores nothing. In doubt a field stays edited, which only delays a reload.
+ *
+ * The status counts only visible input. A reload also waits for what may be input: see `field-edits.ts`.
  */
 import type { Clock } from '../clock.ts';
 import type { EditedFields } from './environment.ts';
+import { type Action, type Block, type Edit, type Evidence, hasInput, isFinished, isOnPage } from './field-edits.ts';
 import {
   contentOf,
   defaultContentOf,
@@ -14,60 +17,43 @@ import {
   isToggle,
   wordsIn,
 } from './field-values.ts';
+import { editorOf, formOf, isNativeField, isReloadSafe, type Operation, operationOf } from './form-controls.ts';
 
 /** No event reports that a script has cleared or removed a field. */
 const recheckMs = 500;
+/** How long a blocked page may take to remove its view, as with a transition. */
+const unmountMs = 3000;
+/** For how long after its `submit` event a form without text is taken for the source of a command. */
+const validationMs = 5000;
 
 const actionEvents = ['pointerdown', 'click', 'keydown', 'keyup', 'beforeinput', 'input', 'change', 'blur', 'focusout'];
+const transferEvents = ['paste', 'cut', 'drop'];
+/** With one of these events, the user begins to do something else. */
+const gestureEvents = ['pointerdown', 'click', 'keydown', 'input', 'paste', 'cut', 'drop'];
 /** These events do not leave a shadow root. */
 const uncomposedEvents = ['submit', 'reset', 'change'];
 
-/** Each input replaces its field's `Edit`, so accepting an earlier one never releases what was typed later. */
-interface Edit {
-  readonly field: Element;
-  /** The content before the user's first input, if it is known. */
-  readonly original: string | undefined;
-  readonly isEmptiedByUser: boolean;
-  /** False for a field that was already filled when the watching began. */
-  readonly isObserved: boolean;
-  acceptedIn?: Action;
-  reset?: Event;
-}
-
-/** An event that may lead to calls of `submit`. One refusal outweighs any accepted command. */
-interface Action {
-  readonly event: Event;
-  readonly target: Element;
-  outcome?: 'accepted' | 'refused';
-}
-
 interface Submission extends Action {
+  readonly at: number;
   readonly edits: readonly Edit[];
   /** Whether the user has done something else since. */
   isSuperseded: boolean;
 }
 
-/** Like `closest`, across shadow roots. */
-function enclosing(element: Element, selector: string): Element | null {
-  const root = element.getRootNode();
-  return element.closest(selector) ?? (root instanceof ShadowRoot ? enclosing(root.host, selector) : null);
-}
-
-const formOf = (element: Element): Element | null =>
-  'form' in element && element.form instanceof HTMLFormElement ? element.form : enclosing(element, 'form');
-
 const isRunning = (action: Action | undefined): boolean =>
   action !== undefined && action.event.eventPhase !== Event.NONE;
 
-const isFinished = ({ acceptedIn, reset }: Edit): boolean =>
-  acceptedIn?.outcome === 'accepted' || reset?.defaultPrevented === false;
-
-function isUnsaved(edit: Edit): boolean {
-  const { field, original, isEmptiedByUser } = edit;
-  if (isFinished(edit) || !field.isConnected || enclosing(field, '[data-reload-safe]') !== null) return false;
-  const content = contentOf(field);
-  return content !== original && (content !== '' || isEmptiedByUser);
+/** Returns the edits whose words a form's command would repeat. A removed field may have been discarded. */
+function textsAmong(edits: readonly Edit[]): Edit[] {
+  const texts = edits.filter(({ field }) => hasFreeText(field));
+  const shown = texts.filter(({ field }) => field.isConnected);
+  return shown.length > 0 ? shown : texts;
 }
+
+const isDeletion = (event: Event): boolean =>
+  event.type === 'cut' || (event.type === 'keydown' && ['Backspace', 'Delete'].includes((event as KeyboardEvent).key));
+
+const onlyOperationOf = (edit: Edit): Operation | null => (edit.kind === 'operated' ? edit.only : null);
 
 export class PageFields implements EditedFields {
   readonly #clock: Clock;
@@ -75,6 +61,8 @@ export class PageFields implements EditedFields {
   readonly #edits = new Map<Element, Edit>();
   /** The content of a field when the user last turned to it. */
   readonly #beforeInput = new WeakMap<Element, string | undefined>();
+  readonly #blockedStatuses = new Set<object>();
+  #block: Block | undefined;
   #action: Action | undefined;
   #submission: Submission | undefined;
   #reportedCount = 0;
@@ -83,21 +71,33 @@ export class PageFields implements EditedFields {
   constructor(clock: Clock, changed: () => void) {
     this.#clock = clock;
     this.#changed = changed;
-    this.#listen(window, ['focusin', ...actionEvents, ...uncomposedEvents]);
+    this.#listen(window, ['focusin', 'pointerup', ...actionEvents, ...transferEvents, ...uncomposedEvents]);
     if ((navigator as Partial<Navigator>).userActivation?.hasBeenActive === false) return;
     for (const field of document.querySelectorAll('input, textarea, select, [contenteditable]')) {
       if (!isFilled(field)) continue;
       const isEmptiedByUser = contentOf(field) === '';
-      this.#edits.set(field, { field, original: isEmptiedByUser ? undefined : '', isEmptiedByUser, isObserved: false });
+      this.#record(field, { kind: 'early', original: isEmptiedByUser ? undefined : '', isEmptiedByUser });
     }
   }
 
   count(): number {
-    return this.#unsaved().filter(({ isObserved }) => isObserved).length;
+    return [...this.#edits.values()].filter((edit) => edit.kind === 'input' && edit.field.isConnected && hasInput(edit))
+      .length;
   }
 
   mayHaveInput(): boolean {
-    return this.#unsaved().length > 0;
+    return [...this.#edits.values()].some((edit) => (isOnPage(edit) || this.#isHeldByBlock(edit)) && hasInput(edit));
+  }
+
+  setBlocked(status: object, isBlocked: boolean): void {
+    if (isBlocked === this.#blockedStatuses.has(status)) return;
+    if (isBlocked) {
+      this.#blockedStatuses.add(status);
+      this.#block = { since: this.#clock.now() };
+    } else {
+      this.#blockedStatuses.delete(status);
+      if (this.#blockedStatuses.size === 0) this.#block = undefined;
+    }
   }
 
   submitted(isAccepted: boolean, command: unknown): void {
@@ -111,43 +111,74 @@ export class PageFields implements EditedFields {
     if (action !== undefined) settle(action, this.#savedBy(action, words));
     // A call during another event does not come from the form.
     if (submission !== undefined && !isRunning(action)) {
-      settle(submission, this.#isCommandOf(submission, words) ? submission.edits : []);
+      settle(submission, this.#savedByForm(submission, words));
+      if (this.#isRecent(submission)) this.#forgetSubmitButton(submission.target);
     }
     this.#report();
   }
 
-  #unsaved(): Edit[] {
-    return [...this.#edits.values()].filter(isUnsaved);
+  /** A submit button that has led to a command, even a refused one, was no "Next" button. */
+  #forgetSubmitButton(form: Element): void {
+    const edit = this.#edits.get(form);
+    if (edit !== undefined && onlyOperationOf(edit)?.kind === 'submit') this.#edits.delete(form);
+  }
+
+  #isHeldByBlock(edit: Edit): boolean {
+    return this.#block !== undefined && edit.outlasted !== this.#block;
+  }
+
+  /** Whether a blocked page has had the time to remove what it does not show. */
+  #hasUnmounted(): boolean {
+    return this.#block !== undefined && this.#clock.now() - this.#block.since > unmountMs;
+  }
+
+  #markOutlasting(): void {
+    for (const edit of this.#edits.values()) if (isOnPage(edit)) edit.outlasted = this.#block;
   }
 
   #unsavedIn(form: Element | null): Edit[] {
-    return this.#unsaved().filter(({ field }) => formOf(field) === form);
+    return [...this.#edits.values()].filter((edit) => edit.form === form && hasInput(edit));
   }
 
   /**
-   * Whether a command comes from a submitted form. A form library calls back after validating, or never if that fails,
-   * so a later command may be unrelated. Its words decide.
+   * Returns the edits of a submitted form that a command saves. A form library calls back after validating, or never if
+   * that fails, so a later command may be unrelated. Its words decide.
    */
-  #isCommandOf(submission: Submission, words: ReadonlySet<string>): boolean {
-    if (isRunning(submission)) return true;
-    const texts = submission.edits.filter((edit) => this.#edits.get(edit.field) === edit && hasFreeText(edit.field));
-    if (texts.length === 0) return !submission.isSuperseded;
+  #savedByForm(submission: Submission, words: ReadonlySet<string>): readonly Edit[] {
+    const { edits, isSuperseded } = submission;
+    if (isRunning(submission)) return edits;
+    const texts = textsAmong(edits.filter((edit) => this.#edits.get(edit.field) === edit));
+    if (texts.length === 0) {
+      if (this.#isRecent(submission)) return edits;
+      return isSuperseded ? [] : edits.filter(({ kind, field }) => kind !== 'operated' && field.isConnected);
+    }
     const quoted = texts.filter(({ field }) => isQuotedIn(words, field));
-    return submission.isSuperseded ? quoted.length === texts.length : quoted.length > 0;
+    const isOfForm = isSuperseded ? quoted.length === texts.length : quoted.length > 0;
+    return isOfForm ? edits : [];
+  }
+
+  #isRecent({ isSuperseded, at }: Submission): boolean {
+    return !isSuperseded && this.#clock.now() - at < validationMs;
   }
 
   /** Returns the edits that a command saves without a `submit` event: from a field's own handler, or from a button. */
   #savedBy(action: Action, words: ReadonlySet<string>): Edit[] {
     const own = this.#edits.get(action.target);
-    if (own !== undefined && isUnsaved(own)) {
+    if (own !== undefined && hasInput(own)) {
       return isQuotedIn(words, own.field) || (isRunning(action) && !hasFreeText(own.field)) ? [own] : [];
     }
     const form = formOf(action.target);
     const edits = this.#unsavedIn(form);
     const quoted = edits.filter(({ field }) => isQuotedIn(words, field));
-    const texts = edits.filter(({ field }) => hasFreeText(field));
+    const texts = textsAmong(edits);
     const isWholeForm = form !== null && texts.length > 0 && texts.every((edit) => quoted.includes(edit));
-    return isWholeForm ? edits : quoted;
+    if (isWholeForm) return edits;
+    // A control that sends its own command has saved itself, but no other control of its form.
+    // The path is empty once the event is over, so a timer's command saves no control.
+    const path = action.event.composedPath();
+    return edits.filter(
+      (edit) => quoted.includes(edit) || path.some((node) => node === onlyOperationOf(edit)?.control),
+    );
   }
 
   /** Listens in the capture phase, which comes before the application's handlers, and which they cannot stop. */
@@ -160,32 +191,76 @@ export class PageFields implements EditedFields {
     if (!(target instanceof Element)) return;
     const { type } = event;
     if (type === 'submit') {
-      this.#submission = { event, target, edits: this.#unsavedIn(target), isSuperseded: false };
+      this.#onOperation({ event, target });
+      this.#submission = { event, target, at: this.#clock.now(), edits: this.#unsavedIn(target), isSuperseded: false };
       this.#action = undefined;
     } else if (type === 'reset') {
-      for (const edit of this.#unsavedIn(target)) edit.reset = event;
+      for (const edit of this.#edits.values()) if (edit.form === target && !isFinished(edit)) edit.reset = event;
       this.#report();
     } else {
-      this.#onFieldEvent(event, target);
+      this.#onFieldEvent(event, isNativeField(target) ? target : (editorOf(target) ?? target));
     }
   };
 
   #onFieldEvent(event: Event, target: Element): void {
     const { type } = event;
-    if (['focusin', 'pointerdown', 'keydown', 'beforeinput'].includes(type))
+    const isTransfer = transferEvents.includes(type) && (isNativeField(target) || isRichText(target));
+    if (isTransfer || ['focusin', 'pointerdown', 'keydown', 'beforeinput'].includes(type))
       this.#beforeInput.set(target, contentOf(target));
     // A checkbox has already changed when its click is dispatched.
     if (type === 'click' && target.matches('input[type=checkbox]'))
       this.#beforeInput.set(target, defaultContentOf(target));
-    // Many rich text editors cancel `beforeinput` and change the content themselves, without an `input` event.
-    if (type === 'input' || (type === 'beforeinput' && isRichText(target))) this.#onInput(target);
-    if (type === 'focusin') return;
+    // Many rich text editors cancel these events and change the content themselves, without an `input` event.
+    if (type === 'input' || isTransfer || (type === 'beforeinput' && isRichText(target))) this.#onInput(target);
     // A form's handler that moves the focus causes further events, which are not the user's.
     if (isRunning(this.#submission)) return;
-    this.#action = { event, target };
-    if (this.#submission !== undefined && ['pointerdown', 'click', 'keydown', 'input'].includes(type)) {
-      this.#submission.isSuperseded = true;
+    const action = { event, target };
+    if (!isRichText(target)) this.#onOperation(action);
+    else if (['focusin', 'pointerdown', 'keydown'].includes(type)) this.#onVisit(target);
+    if (isRichText(target) && isDeletion(event)) this.#onDeletion(target);
+    if (type === 'focusin' || type === 'pointerup') return;
+    this.#action = action;
+    if (!gestureEvents.includes(type)) return;
+    if (this.#submission !== undefined) this.#submission.isSuperseded = true;
+    if (this.#block !== undefined && type === 'click') this.#markOutlasting();
+  }
+
+  #onVisit(editor: Element): void {
+    const earlier = this.#edits.get(editor);
+    if (earlier !== undefined && !isFinished(earlier)) return;
+    this.#record(editor, { kind: 'visited', original: this.#beforeInput.get(editor), isEmptiedByUser: false });
+  }
+
+  /** An editor that handles the key itself would otherwise seem to have been cleared by the application. */
+  #onDeletion(editor: Element): void {
+    this.#clock.later(() => {
+      const edit = this.#edits.get(editor);
+      if (edit !== undefined && !isFinished(edit) && editor.isConnected && contentOf(editor) === '')
+        this.#onInput(editor);
+    });
+  }
+
+  #onOperation(action: Action): void {
+    const operation = operationOf(action.event, action.target);
+    if (operation === null) return;
+    if (operation.kind !== 'native') {
+      this.#recordOperation(operation);
+      return;
     }
+    this.#clock.later(() => {
+      const own = this.#edits.get(operation.control);
+      const isRead = own !== undefined && (isFinished(own) || hasInput(own));
+      if (action.event.defaultPrevented && action.outcome !== 'accepted' && !isRead) this.#recordOperation(operation);
+    });
+  }
+
+  #recordOperation(operation: Operation): void {
+    const { scope, control, kind } = operation;
+    const earlier = this.#edits.get(scope);
+    const isFirst = earlier === undefined || isFinished(earlier);
+    // One submit button can be "Next" at first, and "Send" later.
+    const isOnly = isFirst || (kind !== 'submit' && onlyOperationOf(earlier)?.control === control);
+    this.#record(scope, { kind: 'operated', only: isOnly ? operation : null });
   }
 
   #onInput(field: Element): void {
@@ -196,22 +271,31 @@ export class PageFields implements EditedFields {
     if (isToggle(field) && click?.target === field && click.outcome === 'accepted') return;
 
     const earlier = this.#edits.get(field);
-    const isContinued = earlier !== undefined && !isFinished(earlier);
+    const isContinued = earlier !== undefined && earlier.kind !== 'operated' && !isFinished(earlier);
     const original = isContinued ? earlier.original : (before ?? defaultContentOf(field));
     const isReadable = 'value' in field || isRichText(field);
     const isEmptiedByUser = contentOf(field) === '';
-    this.#edits.set(field, { field, original: isReadable ? original : undefined, isEmptiedByUser, isObserved: true });
-
-    const root = (formOf(field) ?? field).getRootNode();
-    if (root instanceof ShadowRoot) this.#listen(root, uncomposedEvents);
+    this.#record(field, { kind: 'input', original: isReadable ? original : undefined, isEmptiedByUser });
     this.#report();
   }
 
+  #record(field: Element, evidence: Evidence): void {
+    if (isReloadSafe(field)) return;
+    const form = formOf(field);
+    const outlasted = this.#hasUnmounted() ? this.#block : this.#edits.get(field)?.outlasted;
+    this.#edits.set(field, { ...evidence, field, form, outlasted });
+    const root = (form ?? field).getRootNode();
+    if (root instanceof ShadowRoot) this.#listen(root, uncomposedEvents);
+    this.#scheduleRecheck();
+  }
+
+  #scheduleRecheck(): void {
+    if (this.#isRecheckScheduled || this.#edits.size === 0) return;
+    this.#isRecheckScheduled = true;
+    this.#clock.after(recheckMs, () => this.#recheck());
+  }
+
   #report(): void {
-    if (!this.#isRecheckScheduled && [...this.#edits.values()].some(({ isObserved }) => isObserved)) {
-      this.#isRecheckScheduled = true;
-      this.#clock.after(recheckMs, () => this.#recheck());
-    }
     const count = this.count();
     if (count === this.#reportedCount) return;
     this.#reportedCount = count;
@@ -221,7 +305,24 @@ export class PageFields implements EditedFields {
 
   #recheck(): void {
     this.#isRecheckScheduled = false;
-    for (const edit of this.#edits.values()) if (!isUnsaved(edit)) this.#edits.delete(edit.field);
+    if (this.#hasUnmounted()) this.#markOutlasting();
+    for (const edit of this.#edits.values()) {
+      const isRemoved = !isOnPage(edit) && !this.#isHeldByBlock(edit);
+      const isWatched = edit.kind === 'visited' && edit.field.isConnected && !isFinished(edit);
+      // A view can go just before its page reports the block, so a removed form is forgotten one recheck later.
+      if ((isRemoved && edit.wasRemoved) || !(isWatched || hasInput(edit))) this.#forget(edit);
+      edit.wasRemoved = isRemoved;
+    }
+    this.#scheduleRecheck();
     this.#report();
+  }
+
+  #forget(edit: Edit): void {
+    const { field } = edit;
+    this.#edits.delete(field);
+    // An editor may still insert what was pasted, as after an upload.
+    if (!isFinished(edit) && field.isConnected && isRichText(field) && edit.kind === 'input') {
+      this.#record(field, { kind: 'visited', original: contentOf(field), isEmptiedByUser: false });
+    }
   }
 }

@@ -29,8 +29,10 @@ export type PageEvent =
 /** The form fields that the user has edited, outside `data-reload-safe`. Their values are never kept. */
 export interface EditedFields {
   count(): number;
-  /** Also true for a field that may have been edited before the page was watched. */
+  /** Also true for what only may be input, such as an earlier step of a form, or a control that cannot be read. */
   mayHaveInput(): boolean;
+  /** Reports whether a shown status is `blocked`. A form that disappears with a block counts until the block ends. */
+  setBlocked(status: object, isBlocked: boolean): void;
   /** Reports the outcome of `submit`. If it has accepted the command, the form or field that caused it is done. */
   submitted(isAccepted: boolean, command: unknown): void;
 }

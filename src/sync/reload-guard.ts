@@ -25,7 +25,8 @@ export class ReloadGuard {
     });
   }
 
-  setShown(isShown: boolean): void {
+  setShown(isShown: boolean, isBlocked: boolean): void {
+    this.#context.environment.fields.setBlocked(this, isShown && isBlocked);
     this.#isShown = isShown;
     this.#register();
   }

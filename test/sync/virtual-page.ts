@@ -52,6 +52,7 @@ export class VirtualPage implements SyncEnvironment {
   readonly fields: EditedFields = {
     count: () => this.#editedFields,
     mayHaveInput: () => this.#editedFields > 0,
+    setBlocked: () => undefined,
     submitted: (isAccepted) => void this.submissions.push(isAccepted),
   };
   readonly #browser: VirtualPages;
