@@ -12,11 +12,22 @@ export function Message({ show }: { show: Ref<HTMLDivElement> }) {
   );
 }
 
+interface BoundaryProps {
+  children: ReactNode;
+  fallback?: ReactNode;
+  /** When this changes, children that have failed are rendered again. */
+  resetKey?: unknown;
+}
+
 /** Catches the errors of rendering, after which React would leave the page empty, and waits for the next deployment. */
-export class ErrorBoundary extends Component<{ children: ReactNode; fallback?: ReactNode }> {
+export class ErrorBoundary extends Component<BoundaryProps> {
   override state: { failure?: { error: unknown } } = {};
 
   static getDerivedStateFromError = (error: unknown) => ({ failure: { error } });
+
+  override componentDidUpdate({ resetKey }: BoundaryProps) {
+    if (this.state.failure && resetKey !== this.props.resetKey) this.setState({ failure: undefined });
+  }
 
   show = (element: HTMLDivElement) => showSyncStatus(explainFailure(this.state.failure?.error, syncOptions), element);
 
