@@ -54,6 +54,28 @@ test('the view has no words of its own, and inserts every string as text', async
   await expect(view.locator(`img, [aria-label]:not([aria-label="${markup}"])`)).toHaveCount(0);
 });
 
+test('a long list shows its summary and its first notices, and more on request', async ({ view }) => {
+  const summary = { ...notice('summary', '30 changes'), list: { kind: 'refused', showMore: 'Show more' } };
+  const changes = Array.from({ length: 30 }, (_, i) => refused(`Guest ${i}`));
+  const quotes = view.locator('[data-part=quote]');
+  await set(view, statusOf('unsaved', saving, ...changes, summary));
+  await expect(view.locator('[data-kind=refused] article').first()).toHaveText('30 changes');
+  await expect(quotes).toHaveCount(5);
+  await button(view, 'Show more').click();
+  await expect(quotes).toHaveCount(25);
+  await button(view, 'Show more').click();
+  await expect(quotes).toHaveCount(30);
+  await expect(button(view, 'Show more')).toBeHidden();
+});
+
+test('a dialog confirms the action that has opened it, not a later one with the same words', async ({ view }) => {
+  await set(view, statusOf('problem', missing));
+  await button(view, 'Continue without Ann').click();
+  await set(view, statusOf('problem', { ...missing, id: 'later' }));
+  await view.getByRole('dialog').getByRole('button').last().click();
+  expect(await runs(view)).toEqual([['status', 'Continue without Ann']]);
+});
+
 test('a dialog works by keyboard, outlasts updates, runs its action once, and shows a failure', async ({ view }) => {
   const dialog = view.getByRole('dialog', { name: 'Continue without Ann' });
   const press = async (...keys: string[]): Promise<void> => {
