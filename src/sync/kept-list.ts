@@ -3,8 +3,9 @@
  * because there is no table or their write has not succeeded. A row in memory replaces the stored one of its id, and a
  * tombstone hides both permanently.
  */
-import type { KeptRow } from '../storage/kept-table.ts';
+import type { KeptRow, KeptWrite } from '../storage/kept-table.ts';
 import type { SyncContext } from './context.ts';
+import { decodeRow, encodeRow, isFormRow, isInForm } from './form-rows.ts';
 import { kindOf, type RowKind } from './kept-rows.ts';
 import { whenUserChanges } from './user-change.ts';
 
@@ -30,6 +31,8 @@ interface SortedRows {
   readonly byKind: Map<RowKind | null, readonly KeptRow[]>;
   /** An erasure, or the tracker from before a reopening, changes the page's memory without telling this list. */
   readonly countInMemory: number;
+  /** Whether each row of a form had its draft. Drafts come and go without telling this list too. */
+  readonly inForm: ReadonlyMap<KeptRow, boolean>;
 }
 
 export class KeptList {
@@ -63,7 +66,7 @@ export class KeptList {
     return `${this.#idPrefix}.${String(++this.#lastNumber).padStart(8, '0')}`;
   }
 
-  /** The same array until the list changes. */
+  /** The rows that no form is correcting: the same array until the list changes. */
   get rows(): readonly KeptRow[] {
     return this.#sort().all;
   }
@@ -78,9 +81,12 @@ export class KeptList {
 
   #sort(): SortedRows {
     const inMemory = this.#context.host.memory.rows;
-    if (this.#sorted?.countInMemory === inMemory.size) return this.#sorted;
-    const byId = new Map([...this.#stored, ...inMemory]);
-    this.#sorted = { all: [...byId.values()].sort(inOrder), byKind: new Map(), countInMemory: inMemory.size };
+    const isCurrent = ([row, hadDraft]: [KeptRow, boolean]): boolean => isInForm(this.#context, row) === hadDraft;
+    if (this.#sorted?.countInMemory === inMemory.size && [...this.#sorted.inForm].every(isCurrent)) return this.#sorted;
+    const rows = [...new Map([...this.#stored, ...inMemory]).values()];
+    const inForm = new Map(rows.filter(isFormRow).map((row) => [row, isInForm(this.#context, row)]));
+    const all = rows.filter((row) => inForm.get(row) !== true).sort(inOrder);
+    this.#sorted = { all, inForm, byKind: new Map(), countInMemory: inMemory.size };
     return this.#sorted;
   }
 
@@ -113,7 +119,7 @@ export class KeptList {
     if (host.table === undefined) return;
     const { rows, taken } = await host.table.read(group.id);
     for (const id of taken) this.#forget(id);
-    const valid = rows.filter((row) => isRow(row) && !this.isTaken(row.id));
+    const valid = rows.map(decodeRow).filter((row) => isRow(row) && !this.isTaken(row.id));
     const isOwn = ({ user = host.user }: KeptRow): boolean => user === host.user;
     const listed = valid.filter(isOwn);
     // A stopped tab of the previous user can write after her group has been deleted (P25).
@@ -164,8 +170,7 @@ export class KeptList {
     if (stopped !== null && ['STORAGE_LOST', 'REMOVED', 'BANNED'].includes(stopped.code)) return false;
 
     for (const row of rows) this.#writing.add(row);
-    const { user } = host;
-    const writes = rows.map((row) => ({ group: group.id, put: { ...row, ...(user !== undefined && { user }) } }));
+    const writes = rows.map((row) => this.#writeOf(row));
     const isWritten = await host.table.write(writes).catch(() => false);
     for (const row of rows) {
       this.#writing.delete(row);
@@ -193,6 +198,24 @@ export class KeptList {
     }
     this.wereTaken(ids);
     return true;
+  }
+
+  /** Like `take`, but adds `row` in the same transaction. */
+  async exchange(id: string, row: KeptRow): Promise<boolean> {
+    const { host, group } = this.#context;
+    if (host.table === undefined) return (await this.take([id])) && this.put([row]);
+    if (!(await host.table.write([{ group: group.id, take: id }, this.#writeOf(row)]))) {
+      await this.read();
+      return false;
+    }
+    this.#stored.set(row.id, row);
+    this.wereTaken([id]);
+    return true;
+  }
+
+  #writeOf(row: KeptRow): KeptWrite {
+    const { user } = this.#context.host;
+    return { group: this.#context.group.id, put: encodeRow({ ...row, ...(user !== undefined && { user }) }) };
   }
 
   discard(id: string): Promise<void> {
