@@ -2,7 +2,7 @@
 import type { PendingCommand } from '../group/proposing.ts';
 import type { KeptRow } from '../storage/kept-table.ts';
 import type { ChangeSender } from './change-sender.ts';
-import type { SyncContext } from './context.ts';
+import type { Editor, SyncContext } from './context.ts';
 import type { KeptList } from './kept-list.ts';
 import {
   awaitsOwnRules,
@@ -28,6 +28,7 @@ export function keptNotice(
   context: SyncContext,
   list: KeptList,
   sender: ChangeSender,
+  editor: Editor,
   row: KeptRow,
 ): SyncNotice | undefined {
   const { texts } = context;
@@ -47,8 +48,13 @@ export function keptNotice(
     const text = needsOtherCode ? texts.refused(texts.outdated) : reasonOf(context, row);
     return { id, kind, quote, text, actions: [discard] };
   }
-  const retry = context.action(texts.retry(readable?.command), () => sender.retry(row.id), 'primary');
-  return { id, kind, quote, text: reasonOf(context, row), actions: [retry, discard] };
+  const edit = editor.editAction(row);
+  const retry = context.action(
+    texts.retry(readable?.command),
+    () => sender.retry(row.id),
+    edit ? undefined : 'primary',
+  );
+  return { id, kind, quote, text: reasonOf(context, row), actions: edit ? [edit, retry, discard] : [retry, discard] };
 }
 
 /** A pending change leaves the optimistic state as soon as it conflicts, which can be long before it is refused. */

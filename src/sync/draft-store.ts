@@ -1,10 +1,11 @@
 /**
- * Stores a group's drafts for `drafts.ts`, each under its own key in `localStorage`. They stay in the page's memory if
+ * Stores a group's drafts of one kind, each under its own key in `localStorage`. They stay in the page's memory if
  * that fails, or if the application has chosen memory or its own storage.
  */
 import { deleteDrafts, draftPrefix, markKeyOf, readCutoff } from '../browser/kept-text.ts';
 import { isBefore, type Stamp } from '../storage/erasure-mark.ts';
 import type { SyncContext } from './context.ts';
+import { type FormContent, isFormContent } from './form-values.ts';
 import type { DraftText } from './types.ts';
 
 export interface StoredDraft extends DraftText {
@@ -12,6 +13,8 @@ export interface StoredDraft extends DraftText {
   readonly index: number;
   /** Absent in the drafts of releases up to 0.9.0. */
   readonly recoveries?: number | undefined;
+  /** Only in the draft of a form, whose name is `field`. */
+  readonly form?: FormContent;
 }
 
 /** The start of a mark that names an account. Without an account, and up to 0.9.0, the mark is empty. */
@@ -19,13 +22,15 @@ const userMark = 'user ';
 
 export class DraftStore {
   readonly #context: SyncContext;
+  readonly #holdsForms: boolean;
   readonly #prefix: string;
   readonly #usesDisk: boolean;
   readonly #ownMark: string;
   /** Stands in for the index that the drafts of the 0.8.0 starter lack. */
   readonly #firstIndex: number;
 
-  constructor(context: SyncContext) {
+  constructor(context: SyncContext, kind: 'text' | 'form') {
+    this.#holdsForms = kind === 'form';
     this.#context = context;
     this.#prefix = draftPrefix(context.group.id);
     this.#usesDisk = context.host.table !== undefined;
@@ -59,7 +64,13 @@ export class DraftStore {
   }
 
   read(id: string): StoredDraft | undefined {
-    return this.#context.host.memory.drafts.get(id) ?? this.#readFromDisk(id);
+    const draft: StoredDraft | undefined = this.#context.host.memory.drafts.get(id) ?? this.#readFromDisk(id);
+    return (draft?.form !== undefined) === this.#holdsForms ? draft : undefined;
+  }
+
+  /** Whether a draft is only in memory, although drafts belong on disk. */
+  hasFailed(id: string): boolean {
+    return this.#usesDisk && this.#context.host.memory.drafts.has(id);
   }
 
   /** Whether this tab has shown a draft, also before a reload. */
@@ -79,11 +90,9 @@ export class DraftStore {
   write(draft: StoredDraft): void {
     const { environment, group, host } = this.#context;
     const key = this.keyOf(draft.id);
-    // After a rollback, the starter of 0.8.0 needs `board`.
-    if (
-      this.#mark() &&
-      environment.localStorage.set(key, JSON.stringify({ ...draft, board: group.id, user: host.user }))
-    ) {
+    // After a rollback, the starter of 0.8.0 needs `board`. Releases up to 0.9.0 ignore an item without `field`.
+    const names = this.#holdsForms ? { field: undefined, formName: draft.field } : { board: group.id };
+    if (this.#mark() && environment.localStorage.set(key, JSON.stringify({ ...draft, ...names, user: host.user }))) {
       this.markOwn(draft.id);
       host.memory.drafts.delete(draft.id);
     } else {
@@ -130,7 +139,9 @@ export class DraftStore {
   #readFromDisk(id: string): StoredDraft | undefined {
     try {
       const json = this.#context.environment.localStorage.get(this.keyOf(id));
-      const { field, text, was, index, recoveries, user } = JSON.parse(json ?? '{}') as Record<string, unknown>;
+      const item = JSON.parse(json ?? '{}') as Record<string, unknown>;
+      const { text, was, index, recoveries, user, form } = item;
+      const field = isFormContent(form) ? item.formName : item.field;
       if (user !== undefined && user !== this.#context.host.user) {
         // The previous user's tab has written this before it saw the change of account.
         if (this.#readMark() === this.#ownMark) this.delete(id);
@@ -138,7 +149,7 @@ export class DraftStore {
       }
       if (typeof field !== 'string' || typeof text !== 'string' || typeof was !== 'string') return undefined;
       const draft = { id, field, text, was, index: typeof index === 'number' ? index : this.#firstIndex };
-      return typeof recoveries === 'number' ? { ...draft, recoveries } : draft;
+      return { ...draft, ...(typeof recoveries === 'number' && { recoveries }), ...(isFormContent(form) && { form }) };
     } catch {
       // Other code has overwritten the item.
       return undefined;

@@ -77,6 +77,16 @@ export class HeldDrafts {
     this.#show(draft.field, draft);
   }
 
+  /** Replaces a draft by one with another id. One that an erasure has moved to memory stays off the disk. */
+  rename(draft: StoredDraft, renamed: StoredDraft): void {
+    if (this.#store.hasFailed(draft.id)) {
+      this.#store.moveToMemory({ ...renamed, ...this.#store.stamp() });
+      this.#typedHere.add(renamed.id);
+      this.#show(renamed.field, renamed);
+    } else this.put(renamed);
+    this.discard(draft);
+  }
+
   /** Begins to claim stored drafts. */
   start(): void {
     const { environment, signal } = this.#context;
@@ -122,6 +132,8 @@ export class HeldDrafts {
   #onStored(key: string, isDeleted: boolean): void {
     const shown = [...this.#shown.values()].find(({ id }) => this.#store.keyOf(id) === key);
     if (isDeleted) this.#withdrawUnwanted();
+    // A draft of another tab can hide a kept change.
+    if (key.startsWith(this.#store.keyOf(''))) this.#context.changed();
     if (shown === undefined) return;
     // Another tab has saved the draft, or has applied an erasure.
     if (isDeleted) this.#erase(shown);
@@ -253,10 +265,12 @@ export class HeldDrafts {
     environment.broadcast(group.id, { kind: 'draft-wanted', id, isOwn: this.#store.isOwn(id) });
   }
 
-  /** Lets another tab have a draft that this one has borrowed, or get it first if both wait. */
+  /** Lets another tab have a draft that this one has borrowed or has no field for, or get it first if both wait. */
   #giveWay(id: string, isOwner: boolean): void {
     const shown = [...this.#shown.values()].find((draft) => draft.id === id);
-    const isReturned = this.#borrowed.has(id) && (isOwner || this.#context.environment.isHidden());
+    const isHidden = this.#context.environment.isHidden();
+    const isUnused = shown !== undefined && !this.readers.isOnPage(shown.field) && !this.#store.hasFailed(id);
+    const isReturned = this.#borrowed.has(id) ? isOwner || isHidden : isHidden && isUnused;
     if (shown !== undefined && isReturned) this.#giveUp(shown);
     else if (isOwner && this.#locks.isWaitingFor(id)) void this.#locks.queue(id);
   }

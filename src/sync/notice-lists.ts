@@ -6,7 +6,7 @@ import type { PendingCommand } from '../group/proposing.ts';
 import type { KeptRow } from '../storage/kept-table.ts';
 import { keptNotice, unlikelyNotice } from './change-notices.ts';
 import type { ChangeSender } from './change-sender.ts';
-import type { SyncContext } from './context.ts';
+import type { Editor, SyncContext } from './context.ts';
 import type { KeptList } from './kept-list.ts';
 import { blockingError, isSafeToRetry, kindOf, type RowKind } from './kept-rows.ts';
 import { NoticeCache, shortListLength } from './notice-cache.ts';
@@ -16,16 +16,18 @@ export class NoticeLists {
   readonly #context: SyncContext;
   readonly #list: KeptList;
   readonly #sender: ChangeSender;
+  readonly #editor: () => Editor;
   readonly #kept: NoticeCache<KeptRow>;
   readonly #unlikely: NoticeCache<PendingCommand<unknown, unknown>>;
   /** Whether a list has a row that is safe to retry. */
   readonly #canRetry = new WeakMap<readonly KeptRow[], boolean>();
 
-  constructor(context: SyncContext, list: KeptList, sender: ChangeSender) {
+  constructor(context: SyncContext, list: KeptList, sender: ChangeSender, editor: () => Editor) {
+    this.#editor = editor;
     this.#context = context;
     this.#list = list;
     this.#sender = sender;
-    this.#kept = new NoticeCache((row) => keptNotice(context, list, sender, row));
+    this.#kept = new NoticeCache((row) => keptNotice(context, list, sender, editor(), row));
     this.#unlikely = new NoticeCache((entry) => unlikelyNotice(context, entry));
   }
 
@@ -34,7 +36,7 @@ export class NoticeLists {
     const isBlocked = blockingError(this.#context) !== null;
     const unlikely = isBlocked ? [] : this.#unlikely.of(group.pending, group.status());
     const summaries = [this.#summary('waiting'), this.#summary('refused', unlikely.length), this.#summary('result')];
-    return this.#kept.of(this.#list.rows, isBlocked).concat(unlikely, ...summaries);
+    return this.#kept.of(this.#list.rows, isBlocked || this.#editor().revision).concat(unlikely, ...summaries);
   }
 
   #summary(kind: RowKind, pendingCount = 0): readonly SyncNotice[] {

@@ -8,6 +8,7 @@ import type { Changes, Drafts, SomeGroup, SomeOptions, SyncContext, Updates } fr
 import { createContext, withOwnSignal } from './create-context.ts';
 import { createDrafts } from './drafts.ts';
 import type { SyncEnvironment } from './environment.ts';
+import { FormDrafts } from './form-drafts.ts';
 import { blockingError } from './kept-rows.ts';
 import { LostWork } from './lost-work.ts';
 import { mergeOptions, validateSyncOptions } from './options.ts';
@@ -29,11 +30,19 @@ const trackers = /* @__PURE__ */ new WeakMap<SomeGroup, Tracker>();
  * @throws RaftError INVALID_ARGUMENT
  */
 export function trackerOf(group: SomeGroup, options: SomeOptions, environment: SyncEnvironment): SyncTracker<unknown> {
+  return configured(group, options, environment).api;
+}
+
+export function formsOf(group: SomeGroup, environment: SyncEnvironment): FormDrafts {
+  return configured(group, {}, environment).forms;
+}
+
+function configured(group: SomeGroup, options: SomeOptions, environment: SyncEnvironment): Tracker {
   const known = trackers.get(group);
   known?.configure(options);
   const tracker = known ?? new Tracker(group, validateSyncOptions(options), environment);
   trackers.set(group, tracker);
-  return tracker.api;
+  return tracker;
 }
 
 /** Tells the other tabs what this one has stored, also while it has halted. `Changes` reads what they have stored. */
@@ -50,6 +59,7 @@ function followReplacements(context: SyncContext): void {
 
 class Tracker implements StatusSource {
   readonly api: SyncTracker<unknown>;
+  readonly forms: FormDrafts;
   readonly #context: SyncContext;
   readonly #changes: Changes;
   readonly #drafts: Drafts;
@@ -65,8 +75,9 @@ class Tracker implements StatusSource {
     const { getSnapshot, subscribe, changed } = new StatusStore(this, environment.clock);
     const context = createContext(group, () => this.#options, environment, changed);
     this.#context = context;
-    this.#changes = createChanges(withOwnSignal(context));
+    this.#changes = createChanges(withOwnSignal(context), () => this.forms);
     this.#drafts = createDrafts(withOwnSignal(context), this.#changes);
+    this.forms = new FormDrafts(withOwnSignal(context), this.#changes);
     this.#updates = createUpdates(withOwnSignal(context), group);
     this.#upgrading = new Upgrading(withOwnSignal(context));
     this.#lost = new LostWork(withOwnSignal(context), this.#changes);
@@ -105,7 +116,7 @@ class Tracker implements StatusSource {
   reconcile(hasSubscriber: boolean): void {
     const error = blockingError(this.#context);
     if (error === null) {
-      const parts = [this.#changes, this.#drafts, this.#upgrading, this.#lost, this.#size, this.#clock];
+      const parts = [this.#changes, this.#drafts, this.forms, this.#upgrading, this.#lost, this.#size, this.#clock];
       for (const part of parts) part.reconcile();
     }
     this.#updates.watch(hasSubscriber, error && { error });
@@ -116,7 +127,16 @@ class Tracker implements StatusSource {
     if (error !== null) return this.#blockedBy(error);
     const { state, text } = this.#summary();
     const line: SyncNotice = { id: 'status', kind: 'status', text, actions: waysOut(this.#context, this.#updates) };
-    const parts = [this.#upgrading, this.#updates, this.#size, this.#clock, this.#lost, this.#changes];
+    const parts = [
+      this.#upgrading,
+      this.#updates,
+      this.#size,
+      this.#clock,
+      this.#lost,
+      this.#changes,
+      this.#drafts,
+      this.forms,
+    ];
     // `concat` copies a long list as a block, which `flatMap` does not.
     const notices = [line].concat(...parts.map((part) => part.notices()));
     return { state, notices, labels: this.#context.texts.labels };
@@ -145,7 +165,7 @@ class Tracker implements StatusSource {
   #unsaved(): UnsavedCounts {
     const { group, environment } = this.#context;
     const { settling, waiting, refused, reported } = this.#changes.counts();
-    const fields = this.#drafts.count() + environment.fields.count();
+    const fields = this.#drafts.count() + this.forms.count() + environment.fields.count();
     const { strandedCommands } = group.versions;
     return {
       pending: group.pending.length + settling,

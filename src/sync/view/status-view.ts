@@ -8,7 +8,19 @@ import { noticeKey, NoticeView } from './notice-view.ts';
 /**
  * These sections exist while they are empty, because screen readers ignore a live region that arrives with its text.
  */
-const knownKinds = ['status', 'error', 'unstored', 'update', 'size', 'clock', 'waiting', 'lost', 'refused', 'result'];
+const knownKinds = [
+  'status',
+  'error',
+  'unstored',
+  'update',
+  'size',
+  'clock',
+  'waiting',
+  'lost',
+  'refused',
+  'draft',
+  'result',
+];
 
 const showMoreStep = 20;
 
