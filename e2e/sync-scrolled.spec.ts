@@ -45,6 +45,7 @@ for (const [file, pattern] of Object.entries(stylesheets)) {
     await expectSeen('text="Guest 0"');
     await set(statusOf('problem', ...many, notice('error', 'Enter a name.', { label: 'OK' })));
     await expectSeen('text="Enter a name."');
+    await expectSeen('text="Guest 0"');
     await page.screenshot({ path: test.info().outputPath('scrolled.png') });
 
     for (const key of ['Shift+Tab', 'Tab']) {
