@@ -46,17 +46,45 @@ export const lost: PlainNotice = {
   ],
 };
 
+const discard: PlainAction = { label: texts.discard };
+
+const draft = (text: string, ...actions: readonly PlainAction[]): PlainNotice => ({
+  ...notice('draft', text, ...actions),
+  id: text,
+});
+
+const summary: PlainNotice = {
+  ...notice('summary', texts.manyRefused(2), { label: texts.retryAll, tone: 'primary' }, question(texts.discardAll(2))),
+  list: { kind: 'refused', showMore: texts.showMore },
+};
+
 export const everyKind: PlainStatus = statusOf(
   'problem',
   missing,
-  notice('error', 'Enter a name.', { label: texts.ok }),
+  { ...notice('error', 'Enter a name.', { label: texts.ok }), quote: 'Two seats' },
   { ...notice('unstored', texts.unstored), quote: 'Eva Novak' },
   notice('update', texts.available, { label: texts.reload, tone: 'primary' }),
   notice('size', texts.size(85)),
   notice('clock', texts.wrongClock(7_200_000), { label: texts.dismiss }),
-  { ...notice('waiting', texts.waits, { label: texts.discard }), quote: 'Femi Ade' },
+  { ...notice('waiting', texts.waits, discard), quote: 'Femi Ade' },
   lost,
   refused('W'.repeat(100)),
+  {
+    ...notice(
+      'refused',
+      texts.refused('Court 1 is taken.'),
+      { label: texts.edit, tone: 'primary' },
+      { label: 'Try again' },
+      discard,
+    ),
+    quote: 'Hana on court 1',
+  },
+  summary,
+  { ...draft(texts.editing('Court 2 is taken'), discard), quote: 'Ivo on court 2' },
+  { ...draft(texts.draftWithoutField, discard), quote: 'Bring the nets' },
+  draft(texts.draftLeftover('Vegetarian'), discard),
+  draft(texts.draftStale('Summer party'), discard),
+  draft(texts.draftUnstored),
   notice('result', 'Gus is on the waiting list.', { label: texts.ok }),
   notice('future', 'A kind of a later release.'),
 );
