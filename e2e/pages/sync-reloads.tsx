@@ -1,4 +1,4 @@
-/** A form with two steps, a component library's controls and an editor, which is unmounted while the page is blocked. */
+/** A form with two steps, a library's controls and an editor. It is unmounted while the page is blocked. */
 import { EditorView } from 'codemirror';
 import { type ReactElement, type SyntheticEvent, useState, useSyncExternalStore } from 'react';
 import {
