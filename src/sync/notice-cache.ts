@@ -20,24 +20,29 @@ interface Built<Item> {
  * The identity of the options does not tell when the wording changes: a component passes new ones at each render, and a
  * text function can read the current language. So the first notices are always built again. If one differs, all are.
  */
-export class NoticeCache<Item> {
+export class NoticeCache<Item extends object> {
   readonly #build: (item: Item) => SyncNotice | undefined;
+  /** A list can grow by one item at a time, which must not build the others again. */
+  #byItem = new WeakMap<Item, SyncNotice>();
   #last: Built<Item> | undefined;
 
   constructor(build: (item: Item) => SyncNotice | undefined) {
     this.#build = build;
   }
 
-  /** @param items the same array until an item changes. `revision` stands for whatever else the notices depend on. */
+  /** @param items an immutable list of immutable items. `revision` stands for whatever else the notices depend on. */
   of(items: readonly Item[], revision?: unknown): readonly SyncNotice[] {
     const last = this.#last;
-    if (last?.items === items && last.revision === revision && this.#hasSameWording(last)) return last.notices;
+    const isValid = last !== undefined && last.revision === revision && this.#hasSameWording(last);
+    if (isValid && last.items === items) return last.notices;
+    if (!isValid) this.#byItem = new WeakMap();
     const notices: SyncNotice[] = [];
     const first: [Item, SyncNotice][] = [];
     const counts = new Map<string, number>();
     for (const item of items) {
-      const notice = this.#build(item);
+      const notice = this.#byItem.get(item) ?? this.#build(item);
       if (notice === undefined) continue;
+      this.#byItem.set(item, notice);
       const count = counts.get(notice.kind) ?? 0;
       counts.set(notice.kind, count + 1);
       if (count < shortListLength) first.push([item, notice]);
