@@ -269,3 +269,35 @@ test('a sign-out leaves no draft to the next user, even if the typing continues'
   title(tab).type('More');
   expect(browser.storedDrafts()).toEqual([]);
 });
+
+test('quotes a draft while no field shows it, and offers to discard it', async () => {
+  const first = await browser.open();
+  title(first).type('Trip');
+  first.crash();
+  const tab = await browser.open();
+  expect(noticesOf(tab)).toMatchObject([{ kind: 'draft', quote: 'Trip', actions: [{ label: 'Discard' }] }]);
+  const close = title(tab).subscribe(() => undefined);
+  expect(noticesOf(tab)).toEqual([]);
+  close();
+  await tab.sync.getSnapshot().notices[1]?.actions[0]?.run();
+  expect(browser.storedDrafts()).toEqual([]);
+});
+
+test('a hidden tab without the field gives its draft to a visible tab', async () => {
+  const first = await browser.open();
+  title(first).type('Trip');
+  title(first).subscribe(() => undefined)();
+  first.page.setHidden(true);
+  expect(title(await browser.open()).getSnapshot()).toBe('Trip');
+});
+
+test('says that a draft is not stored, or would overwrite newer text', async () => {
+  const tab = await browser.open();
+  browser.pages.isStorageFull = true;
+  title(tab).type('Tri');
+  expect(noticesOf(tab)).toMatchObject([{ text: textsOf({}).draftUnstored }]);
+  browser.pages.isStorageFull = false;
+  title(tab).type('Trip');
+  await browser.tabs.outcome(tab.group.propose(['title', 'Party']));
+  expect(noticesOf(tab)).toMatchObject([{ text: textsOf({}).draftStale('Party') }]);
+});

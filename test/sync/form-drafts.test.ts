@@ -1,6 +1,9 @@
 /** Drafts of whole forms, and the correction of refused changes, across crashes, tabs and deployments. */
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { deleteDrafts } from '../../src/browser/kept-text.ts';
+import { storedDraftsIn } from '../../src/browser/stored-drafts.ts';
 import { RaftError } from '../../src/errors.ts';
+import { otherUserError } from '../../src/host/other-user.ts';
 import type { SomeGroup } from '../../src/sync/context.ts';
 import type { FormDraft, FormDraftOptions } from '../../src/sync/form-types.ts';
 import type { FormValues } from '../../src/sync/form-values.ts';
@@ -212,3 +215,33 @@ test('accepts a changed snapshot, stores no unchanged form, and refuses what JSO
   expect(() => draft.set({ day: new Date() })).toThrow('`day` is a Date');
   expect(draftKeys()).toEqual([]);
 });
+
+test.each(['a sign-out', 'a change of account'])('%s empties the form, and deletes its draft', async (cause) => {
+  const tab = await withRefused(['Ann']);
+  await edit(tab);
+  tab.group.control.replica().stop(cause === 'a sign-out' ? new RaftError('SIGNED_OUT', '') : otherUserError());
+  await settle();
+  if (cause !== 'a sign-out') deleteDrafts(tab.page, tab.group.id, 'accountChange');
+  expect(nameIn(tab)).toBe('');
+  formOf(tab).set({ name: 'More' });
+  expect(draftKeys()).toEqual([]);
+});
+
+test.each([true, false])(
+  'an erasure deletes a correction and its change from the disk; restored: %s',
+  async (isRestored) => {
+    let tab = await withRefused(['Ann']);
+    await edit(tab);
+    expect(storedDraftsIn(tab.page.localStorage).list(tab.group.id)).toHaveLength(1);
+    if (isRestored) tab = await reload(tab);
+    await tabs.organize('open');
+    // Only a backend can erase, so the last entry stands in for its command.
+    const { index } = await tabs.time.outcome(tab.group.read());
+    vi.spyOn(tab.group.control.replica().member.components.machine, 'erasedAt', 'get').mockReturnValue(index);
+    tab.page.emit({ kind: 'fields' });
+    await settle();
+    expect([...draftKeys(), ...(await tabs.storedRows())]).toEqual([]);
+    expect(nameIn(tab)).toBe(isRestored ? '' : 'Ann');
+    expect(remarkOf(tab) ?? '').not.toContain('may have been saved');
+  },
+);
