@@ -1,5 +1,5 @@
 /**
- * Lists the notices of changes, and adds a summary to each long list, with the actions for all of its changes. No notice
+ * Lists the notices of changes, and adds a summary to each long list, with the actions for all of it. No notice
  * is omitted here, because an application's own view may count them. The default view shows the first few.
  */
 import type { PendingCommand } from '../group/proposing.ts';
