@@ -1,36 +1,37 @@
 /** What users see. While `isBlocked`, the state may be stale: hide it, but keep the form and its input. */
-import { type RaftError, trackSync } from 'flotilla';
+import { formDraft, type RaftError, trackSync } from 'flotilla';
 import { hooksFor } from 'flotilla/react';
-import { type SyntheticEvent, useState, useSyncExternalStore } from 'react';
-import { freeSeats, hasGuest, machine, maxSeats } from './rules.ts';
+import { type SyntheticEvent, useRef, useState, useSyncExternalStore } from 'react';
+import { freeSeats, machine, maxSeats } from './rules.ts';
 
 const { useGroup, useReplicated } = hooksFor(machine);
 
 export function View({ isBlocked }: { isBlocked: boolean }) {
+  const group = useGroup();
   // The optimistic state includes this tab's unsaved changes.
   const state = useReplicated((state) => state, { optimistic: true });
-  const [seats, setSeats] = useState('1');
+  const nameField = useRef<HTMLInputElement>(null);
   const [error, setError] = useState<RaftError>();
   const isInvalid = (field: string) => error?.issues?.some(({ path }) => path[0] === field);
 
-  const sync = trackSync(useGroup(), {
+  const sync = trackSync(group, {
     noun: 'guest list',
     // A change that is refused later is listed with these words.
     describe: (command) => (command.op === 'join' ? `Sign up ${command.name}` : 'Remove a guest'),
-    // A draft's text and id survive a reload. Null means that it is saved already.
-    drafts: {
-      command: ({ id, text }, now) => (hasGuest(now, id) ? null : { op: 'join', id, name: text, seats: Number(seats) }),
-    },
   });
-  const draft = sync.draft('name');
-  const name = useSyncExternalStore(draft.subscribe, draft.getSnapshot);
+  // The draft keeps the form across reloads and crashes. `edit` fills it from a change that was refused later.
+  // Put every field in it: `data-reload-safe` lets a deployment reload the page while the form is half-typed.
+  const draft = formDraft(group, 'sign-up', {
+    initial: { name: '', seats: '1' },
+    edit: (command) => (command.op === 'join' ? { name: command.name, seats: String(command.seats) } : undefined),
+    onEdit: () => nameField.current?.focus(),
+  });
+  const form = useSyncExternalStore(draft.subscribe, draft.getSnapshot);
 
   function signUp(event: SyntheticEvent) {
     event.preventDefault();
-    // Without a draft, call `sync.submit(command, { quiet: true })`, with an id from `crypto.randomUUID()`.
-    const { error } = draft.submit({ quiet: true });
-    setError(error);
-    if (!error) setSeats('1');
+    const guest = { id: crypto.randomUUID(), name: form.name, seats: Number(form.seats) };
+    setError(draft.submit({ op: 'join', ...guest }, { quiet: true }).error);
   }
 
   return (
@@ -39,14 +40,14 @@ export function View({ isBlocked }: { isBlocked: boolean }) {
       <section>
         <h1>Friday dinner</h1>
         <p>First come, first served. Share this page to invite your friends.</p>
-        <form onSubmit={signUp} noValidate>
+        <form onSubmit={signUp} noValidate data-reload-safe>
           <label>
             Your name
             <input
-              value={name ?? ''}
-              onChange={({ target }) => draft.type(target.value)}
+              ref={nameField}
+              value={form.name}
+              onChange={({ target }) => draft.set({ name: target.value })}
               aria-invalid={isInvalid('name')}
-              data-reload-safe
             />
           </label>
           <label>
@@ -54,8 +55,8 @@ export function View({ isBlocked }: { isBlocked: boolean }) {
             <input
               type="number"
               min="1"
-              value={seats}
-              onChange={({ target }) => setSeats(target.value)}
+              value={form.seats}
+              onChange={({ target }) => draft.set({ seats: target.value })}
               aria-invalid={isInvalid('seats')}
             />
           </label>

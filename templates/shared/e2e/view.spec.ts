@@ -16,14 +16,15 @@ test('the form explains a mistake, and keeps its draft across a reload', async (
   await expect(page.getByText('not enough free seats')).toBeVisible();
   await page.reload();
   await expect(page.getByLabel('Your name')).toHaveValue('Ann');
+  await expect(page.getByLabel('Seats')).toHaveValue(String(maxSeats + 1));
 });
 
-test('two users take the last seats: one gets them, and the other can try again', async ({ cluster }) => {
+test('two users want the same seats: one gets them, and the other edits the form', async ({ cluster }) => {
   const group = await cluster({ machine, url: '/', members: 2, isolation: 'browser', failOnPageErrors: true });
   const [ann, ben] = group.members;
   const partition = await group.isolate(ben);
-  await signUp(ann.page, 'Ann', maxSeats);
-  await signUp(ben.page, 'Ben', maxSeats);
+  await signUp(ann.page, 'Ann', maxSeats - 1);
+  await signUp(ben.page, 'Ben', maxSeats - 1);
   await expect(ben.page.getByText('1 unsaved change')).toBeVisible();
 
   await partition.undo();
@@ -31,9 +32,13 @@ test('two users take the last seats: one gets them, and the other can try again'
   const { guests } = await ben.state();
   const [winner, loser] = guests[0]?.name === 'Ann' ? [ann, ben] : [ben, ann];
   await expect(loser.page.getByText('Not saved: There are not enough free seats.')).toBeVisible();
+  await expect(loser.page.getByText(/Sign up (Ann|Ben)/)).toBeVisible();
 
-  await winner.page.getByRole('button', { name: 'Remove' }).click();
-  await expect(loser.page.getByRole('listitem')).toHaveCount(0);
-  await loser.page.getByRole('button', { name: 'Try again' }).click();
-  await expect(winner.page.getByRole('listitem')).toContainText(loser === ann ? 'Ann' : 'Ben');
+  await loser.page.getByRole('button', { name: 'Edit' }).click();
+  await expect(loser.page.getByLabel('Your name')).toBeFocused();
+  await loser.page.getByLabel('Seats').fill('1');
+  await loser.page.getByRole('button', { name: 'Sign up' }).click();
+  await expect(winner.page.getByRole('listitem').last()).toContainText(loser === ann ? 'Ann' : 'Ben');
+  await expect(loser.page.getByLabel('Your name')).toHaveValue('');
+  await expect(loser.page.getByText('All changes are saved')).toBeVisible();
 });

@@ -13,8 +13,9 @@ test('refuses a guest until enough seats are free', () => {
   expect(run(join('a', maxSeats), remove('a'), join('b', 1)).guests).toMatchObject([{ id: 'b' }]);
 });
 
-test('refuses a duplicate', () => {
+test('refuses a duplicate, and a change to a missing guest', () => {
   expect(() => run(join('a', 1), join('a', 1))).toThrow('already signed up');
+  expect(() => run(remove('a'))).toThrow('not on the list');
 });
 
 test('the reducer is deterministic', () => {

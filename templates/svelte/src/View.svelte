@@ -1,34 +1,38 @@
 <!-- What users see. While `isBlocked`, the state may be stale: hide it, but keep the form and its input. -->
 <script lang="ts">
-  import { type RaftError, trackSync } from 'flotilla';
+  import { formDraft, type RaftError, trackSync } from 'flotilla';
   import { useReplicated } from 'flotilla/svelte';
   import type { AppGroup } from './group.ts';
-  import { freeSeats, hasGuest, maxSeats } from './rules.ts';
+  import { freeSeats, maxSeats } from './rules.ts';
 
   const { group, isBlocked }: { group: AppGroup; isBlocked: boolean } = $props();
 
   // The optimistic state includes this tab's unsaved changes.
   const shared = useReplicated(() => group, { optimistic: true });
-  let seats = $state(1);
+  let nameField: HTMLInputElement;
   let error = $state.raw<RaftError>();
   const isInvalid = (field: string) => error?.issues?.some(({ path }) => path[0] === field);
 
-  const sync = $derived(
+  $effect.pre(() => {
     trackSync(group, {
       noun: 'guest list',
       // A change that is refused later is listed with these words.
       describe: (command) => (command.op === 'join' ? `Sign up ${command.name}` : 'Remove a guest'),
-      // A draft's text and id survive a reload. Null means that it is saved already.
-      drafts: { command: ({ id, text }, now) => (hasGuest(now, id) ? null : { op: 'join', id, name: text, seats }) },
+    });
+  });
+  // The draft keeps the form across reloads and crashes. `edit` fills it from a change that was refused later.
+  // Put every field in it: `data-reload-safe` lets a deployment reload the page while the form is half-typed.
+  const draft = $derived(
+    formDraft(group, 'sign-up', {
+      initial: { name: '', seats: 1 },
+      edit: (command) => (command.op === 'join' ? { name: command.name, seats: command.seats } : undefined),
+      onEdit: () => nameField.focus(),
     }),
   );
-  const draft = $derived(sync.draft('name'));
 
   function signUp(event: SubmitEvent) {
     event.preventDefault();
-    // Without a draft, call `sync.submit(command, { quiet: true })`, with an id from `crypto.randomUUID()`.
-    error = draft.submit({ quiet: true }).error;
-    if (!error) seats = 1;
+    error = draft.submit({ op: 'join', id: crypto.randomUUID(), ...$draft }, { quiet: true }).error;
   }
 </script>
 
@@ -37,18 +41,14 @@
 <section>
   <h1>Friday dinner</h1>
   <p>First come, first served. Share this page to invite your friends.</p>
-  <form onsubmit={signUp} novalidate>
+  <form onsubmit={signUp} novalidate data-reload-safe>
     <label>
       Your name
-      <input
-        bind:value={() => $draft ?? '', (text) => draft.type(text)}
-        aria-invalid={isInvalid('name')}
-        data-reload-safe
-      />
+      <input bind:this={nameField} bind:value={$draft.name} aria-invalid={isInvalid('name')} />
     </label>
     <label>
       Seats
-      <input type="number" min="1" bind:value={seats} aria-invalid={isInvalid('seats')} />
+      <input type="number" min="1" bind:value={$draft.seats} aria-invalid={isInvalid('seats')} />
     </label>
     <button class="primary">Sign up</button>
     {#if error}
@@ -65,7 +65,9 @@
         <li>
           <b>{name}</b>
           <small>{seats === 1 ? '1 seat' : `${seats} seats`}</small>
-          <button aria-label="Remove {name}" onclick={() => sync.submit({ op: 'remove', id })}>Remove</button>
+          <button aria-label="Remove {name}" onclick={() => trackSync(group).submit({ op: 'remove', id })}>
+            Remove
+          </button>
         </li>
       {/each}
     </ul>

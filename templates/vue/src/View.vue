@@ -1,40 +1,42 @@
 <!-- What users see. While `isBlocked`, the state may be stale: hide it, but keep the form and its input. -->
 <script setup lang="ts">
-import { type RaftError, trackSync } from 'flotilla';
+import { formDraft, type RaftError, trackSync } from 'flotilla';
 import { useReplicated } from 'flotilla/vue';
-import { computed, ref, shallowRef, watchEffect } from 'vue';
+import { computed, ref, shallowRef, watch, watchEffect } from 'vue';
 import type { AppGroup } from './group.ts';
-import { freeSeats, hasGuest, maxSeats } from './rules.ts';
+import { freeSeats, maxSeats } from './rules.ts';
 
 const { group, isBlocked } = defineProps<{ group: AppGroup; isBlocked: boolean }>();
 document.title = 'Friday dinner';
 
 // The optimistic state includes this tab's unsaved changes.
 const state = useReplicated(() => group, { optimistic: true });
-const seats = ref(1);
+const nameField = ref<HTMLInputElement>();
 const error = shallowRef<RaftError>();
 const isInvalid = (field: string) => error.value?.issues?.some(({ path }) => path[0] === field);
 
-const sync = computed(() =>
+watchEffect(() =>
   trackSync(group, {
     noun: 'guest list',
     // A change that is refused later is listed with these words.
     describe: (command) => (command.op === 'join' ? `Sign up ${command.name}` : 'Remove a guest'),
-    // A draft's text and id survive a reload. Null means that it is saved already.
-    drafts: {
-      command: ({ id, text }, now) => (hasGuest(now, id) ? null : { op: 'join', id, name: text, seats: seats.value }),
-    },
   }),
 );
-const draft = computed(() => sync.value.draft('name'));
-const name = ref('');
-watchEffect((onCleanup) => onCleanup(draft.value.subscribe((text = '') => (name.value = text))));
-const typeName = ({ target }: Event) => draft.value.type((target as HTMLInputElement).value);
+// The draft keeps the form across reloads and crashes. `edit` fills it from a change that was refused later.
+// Put every field in it: `data-reload-safe` lets a deployment reload the page while the form is half-typed.
+const draft = computed(() =>
+  formDraft(group, 'sign-up', {
+    initial: { name: '', seats: 1 },
+    edit: (command) => (command.op === 'join' ? { name: command.name, seats: command.seats } : undefined),
+    onEdit: () => nameField.value?.focus(),
+  }),
+);
+const form = ref(draft.value.getSnapshot());
+watchEffect((onCleanup) => onCleanup(draft.value.subscribe((values) => (form.value = structuredClone(values)))));
+watch(form, (values) => draft.value.set(values), { deep: true, flush: 'sync' });
 
 function signUp() {
-  // Without a draft, call `sync.value.submit(command, { quiet: true })`, with an id from `crypto.randomUUID()`.
-  error.value = draft.value.submit({ quiet: true }).error;
-  if (!error.value) seats.value = 1;
+  error.value = draft.value.submit({ op: 'join', id: crypto.randomUUID(), ...form.value }, { quiet: true }).error;
 }
 </script>
 
@@ -42,14 +44,14 @@ function signUp() {
   <section>
     <h1>Friday dinner</h1>
     <p>First come, first served. Share this page to invite your friends.</p>
-    <form novalidate @submit.prevent="signUp">
+    <form novalidate data-reload-safe @submit.prevent="signUp">
       <label>
         Your name
-        <input :value="name" :aria-invalid="isInvalid('name')" data-reload-safe @input="typeName" />
+        <input ref="nameField" v-model="form.name" :aria-invalid="isInvalid('name')" />
       </label>
       <label>
         Seats
-        <input v-model="seats" type="number" min="1" :aria-invalid="isInvalid('seats')" />
+        <input v-model="form.seats" type="number" min="1" :aria-invalid="isInvalid('seats')" />
       </label>
       <button class="primary">Sign up</button>
       <p v-if="error" class="error" role="alert">
@@ -64,7 +66,7 @@ function signUp() {
       <li v-for="{ id, name, seats } in state.guests" :key="id">
         <b>{{ name }}</b>
         <small>{{ seats === 1 ? '1 seat' : `${seats} seats` }}</small>
-        <button :aria-label="`Remove ${name}`" @click="sync.submit({ op: 'remove', id })">Remove</button>
+        <button :aria-label="`Remove ${name}`" @click="trackSync(group).submit({ op: 'remove', id })">Remove</button>
       </li>
     </ul>
   </section>
