@@ -59,7 +59,9 @@ class Club {
 
   async open(rules: Rules = losAngeles, options: OpeningOptions<unknown> = {}): Promise<List> {
     const host = this.browser.open(this.browser.tabs.length);
-    const group = await this.tabs.outcome(host.join(rules, decodeInvite(this.ann.invite), options));
+    const group = await this.tabs.outcome(
+      host.join(rules, decodeInvite(this.ann.invite), { outbox: false, ...options }),
+    );
     await this.tabs.pass(3000);
     return group;
   }
