@@ -32,6 +32,7 @@ declare global {
   const openGroup: typeof flotilla.openGroup;
   const openRoom: typeof flotilla.openRoom;
   const trackSync: typeof flotilla.trackSync;
+  const formDraft: typeof flotilla.formDraft;
   const showSyncStatus: typeof flotilla.showSyncStatus;
   const explainFailure: typeof flotilla.explainFailure;
   type Lesson = LabLesson;
@@ -73,11 +74,32 @@ const guestList = {
   GuestForm: '(props: { submit: (guest: Guest) => unknown }) => null',
 };
 
+/** The same for the guide to forms, whose blocks share bookings. */
+const bookings = {
+  group: 'AppGroup',
+  initial: 'Booking',
+  edit: '(command: Booking) => Booking',
+  form: 'HTMLFormElement',
+  dialog: 'HTMLDialogElement',
+  useEffect: "typeof import('react').useEffect",
+  useSyncExternalStore: "typeof import('react').useSyncExternalStore",
+  useForm: "typeof import('react-hook-form').useForm",
+  onScopeDispose: "typeof import('vue').onScopeDispose",
+  ref: "typeof import('vue').ref",
+  watch: "typeof import('vue').watch",
+};
+const bookingTypes = `type Booking = { court: string; note: string };
+  type AppGroup = import('flotilla').Group<Record<string, Booking>, Booking & { id: string; op?: string }, null>;`;
+
 function placeholdersOf({ name, code }: Block): string {
-  if (!name.includes('sync-status.md')) return '';
-  const missing = Object.entries(guestList).filter(([constant]) => !code.includes(`const ${constant} `));
-  const declarations = missing.map(([constant, type]) => `declare const ${constant}: ${type};`);
-  return `interface Guest { id: string; name: string } ${declarations.join(' ')}`;
+  const declare = (constants: Record<string, string>): string =>
+    Object.entries(constants)
+      .filter(([constant]) => !code.includes(`const ${constant} `))
+      .map(([constant, type]) => `declare const ${constant}: ${type};`)
+      .join(' ');
+  if (name.includes('sync-status.md')) return `interface Guest { id: string; name: string } ${declare(guestList)}`;
+  if (name.includes('forms.md')) return `${bookingTypes} ${declare(bookings)}`;
+  return '';
 }
 
 /** The output directory. It is inside the repository, so that the compiler resolves its packages. */
