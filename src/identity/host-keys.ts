@@ -7,6 +7,7 @@ import { RaftError } from '../errors.ts';
 import { type HostId, hostIdBytes } from '../ids.ts';
 import { bufferBytes } from '../realms.ts';
 import { bufferSource, exportPublicKey, type Key, sign } from './crypto.ts';
+import { hasLinkMark } from './link-mark.ts';
 import { subtle } from './subtle.ts';
 
 /** A host's Ed25519 key pair. */
@@ -34,7 +35,8 @@ export async function makeIdentity(attempts = 5): Promise<HostIdentity> {
   try {
     const keys = await subtle.generateKey(algorithm, false, ['sign', 'verify']);
     if (!isKeyPair(keys)) throw new TypeError('generateKey returned no key pair');
-    return { host: await hostIdOfKey(keys.publicKey), keys };
+    const host = await hostIdOfKey(keys.publicKey);
+    return hasLinkMark(host) ? await makeIdentity(attempts) : { host, keys };
   } catch (cause) {
     if (attempts > 1) return makeIdentity(attempts - 1);
     const message = `cannot generate ${algorithm} keys: use a newer browser and a secure context (https:)`;
@@ -58,6 +60,7 @@ export async function makeKeyBytes(): Promise<KeyBytes> {
     subtle.exportKey('pkcs8', keys.privateKey),
     subtle.exportKey('raw', keys.publicKey),
   ]);
+  if (hasLinkMark(await hostIdOf(new Uint8Array(publicKey)))) return makeKeyBytes();
   return { privateKey: new Uint8Array(privateKey), publicKey: new Uint8Array(publicKey) };
 }
 

@@ -1,0 +1,96 @@
+/** The public types of personal links, and their accessor. The access-control feature implements them. */
+import { invalid } from '../arguments.ts';
+import { RaftError } from '../errors.ts';
+import type { HostId, PersonId } from '../ids.ts';
+import type { Role } from '../machine/author.ts';
+import type { CallOptions } from './calls.ts';
+import type { EndedInvite, Users } from './users.ts';
+
+/** A personal link, as listed by `PersonalLinks.list`. */
+export interface PersonalLinkEntry {
+  /** The link's entry in `UserEntry.devices`. `users.removeDevice` ends the link. */
+  readonly device: HostId;
+  readonly user: PersonId;
+  /** Whether another browser or the server is known to store the link's entry, so that it outlives this browser. */
+  readonly isReplicated: boolean;
+}
+
+/** The result of `PersonalLinks.create`. */
+export interface NewPersonalLink {
+  /** The link, as a URL fragment. It is stored nowhere, so it cannot be shown again. */
+  readonly link: string;
+  readonly device: HostId;
+  /** The invites that ended with an earlier link or a dropped browser, as for `users.removeDevice`. */
+  readonly endedInvites: readonly EndedInvite[];
+}
+
+/** Manages the links with which users return as themselves in any browser. */
+export interface PersonalLinks {
+  /** The links of all users. The array is referentially stable until it changes, which the `status` event reports. */
+  get list(): readonly PersonalLinkEntry[];
+  /**
+   * Creates the current user's link, and ends her earlier ones. **Whoever has the link can act as her, and can lock her
+   * out.** After a failure, call it again.
+   * @throws RaftError NOT_ALLOWED for an account or a server; any error of `propose`
+   */
+  create(options?: CallOptions): Promise<NewPersonalLink>;
+}
+
+/** What the user must confirm before a personal link takes effect. */
+export interface LinkQuestion {
+  /** `enrol` adds this browser to the user. `recover` also force-recovers a group that has no quorum. */
+  readonly kind: 'enrol' | 'recover';
+  /** The link's user. `name` is empty if she has none. */
+  readonly user: { readonly id: PersonId; readonly name: string; readonly role: Role };
+  /** The user whose data a recovery continues from; null for `enrol`. */
+  readonly source: { readonly id: PersonId | null; readonly name: string } | null;
+  /** The question and its warnings in English. They contain users' names, so show them as text. */
+  readonly paragraphs: readonly string[];
+  /** The English label of the button that confirms. */
+  readonly label: string;
+  /** Aborted when the question is obsolete. */
+  readonly signal: AbortSignal;
+}
+
+/** Asks the user, and returns true if she confirms. */
+export type ConfirmLink = (question: LinkQuestion) => boolean | Promise<boolean>;
+
+/** The change of this browser to the user of a link that it could not use. @internal */
+export interface UserSwitch {
+  readonly user: { readonly id: PersonId; readonly name: string };
+  /** Whether the current user has no other browser and no personal link, and so leaves the group. */
+  readonly isLastDevice: boolean;
+  /** Whether this is the last browser of the only owner, in which case `run` refuses. */
+  readonly isOnlyOwner: boolean;
+  readonly endsInvites: boolean;
+  /** Whether the link is among the invites that end, so that this browser only leaves. */
+  readonly needsNewLink: boolean;
+  /** Removes this browser from its user, and adds it to the link's. The group stops, and can then be reopened. */
+  run(options: { readonly discardsChanges: boolean }): Promise<void>;
+}
+
+/** @internal */
+export interface People {
+  readonly links: PersonalLinks;
+  userSwitch(): UserSwitch | null;
+}
+
+/** The entry of each open group whose machine defines `may`. @internal */
+export const peopleByGroup: WeakMap<object, People> = /* @__PURE__ */ new WeakMap();
+
+/** Returns null for a group without roles. @internal */
+export function peopleOf(group: { readonly control: object }): People | null {
+  return peopleByGroup.get(group.control) ?? null;
+}
+
+/**
+ * Returns the personal links of a group. The result is the same object for as long as the group is open.
+ * @throws RaftError NOT_SUPPORTED if the machine does not define `may`
+ */
+export function personalLinks(group: { readonly users: Users }): PersonalLinks {
+  const { control } = Object(group) as { readonly control?: object };
+  if (control === undefined) throw invalid('`group` must be an open group');
+  const people = peopleOf({ control });
+  if (people === null) throw new RaftError('NOT_SUPPORTED', 'personal links need roles: define `may` in the machine');
+  return people.links;
+}
