@@ -18,7 +18,7 @@ export type { CommandSource } from './machine-chaos/machine-clients.ts';
 export type { MachineCall, MachineHistory } from './machine-chaos/machine-history.ts';
 export { type NemesisOptions, playNemesis } from './nemesis.ts';
 export { runScenario, type Scenario, type ScenarioOptions, type ScenarioReport, scenarios } from './scenarios.ts';
-export type { VirtualMember, VirtualMemberOptions } from './virtual/virtual-member.ts';
+export type { VirtualJoinOptions, VirtualMember, VirtualMemberOptions } from './virtual/virtual-member.ts';
 export type { VirtualBackend, VirtualServerOptions } from './virtual/server/server-options.ts';
 export type { VirtualServer } from './virtual/server/virtual-server.ts';
 export type { Entry, HardState, LogStart, PersistentState, Snapshot } from '../../src/core/types.ts';

@@ -26,7 +26,7 @@ test('the reducer is deterministic', () => {
 
 test('no seat is taken twice during random faults', { timeout: 60_000 }, async () => {
   const seed = Number(process.env.SEED ?? 1); // another seed tries other faults
-  const group = await openCluster({ machine, seed, server: 'server' in options, serverLinkFaults: true });
+  const group = await openCluster({ machine, seed, hosted: 'server' in options, serverLinkFaults: true });
   const { history } = await runChaos(group, {
     machine,
     seed,

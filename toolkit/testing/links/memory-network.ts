@@ -39,12 +39,12 @@ export class MemoryNetwork implements Switchboard {
     this.#paths = paths;
   }
 
-  /** Returns the connector factory for a host. */
+  /** Returns the connector factory for a host. A connector with other keys has the same paths and faults. */
   attach(host: MemoryHost): ConnectorFactory {
-    return (received) => {
+    return (received, keys) => {
       const endpoint = new MemoryEndpoint(this, `run${++this.#runs}`, host.identity.id, host.clock);
       this.endpoints.set(endpoint.name, endpoint);
-      return memoryConnector(host, endpoint, received);
+      return memoryConnector({ ...host, ...keys }, endpoint, received);
     };
   }
 

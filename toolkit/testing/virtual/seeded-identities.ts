@@ -3,6 +3,7 @@ import { type Random, seededRandom } from '../../../src/core/random.ts';
 import { bufferSource, keyPairOf } from '../../../src/identity/crypto.ts';
 import { subtle } from '../../../src/identity/subtle.ts';
 import { type HostIdentity, type HostSigner, hostSigner } from '../../../src/identity/host-keys.ts';
+import { hasLinkMark } from '../../../src/identity/link-mark.ts';
 
 export interface SeededIdentity extends HostIdentity {
   readonly signer: HostSigner;
@@ -19,7 +20,7 @@ async function drawIdentity(random: Random): Promise<SeededIdentity> {
   const publicKey = await subtle.importKey('raw', bufferSource(pair.publicKey), 'Ed25519', true, ['verify']);
   const keys = { privateKey: pair.privateKey, publicKey };
   const signer = await hostSigner({ keys });
-  return { host: signer.id, keys, signer };
+  return hasLinkMark(signer.id) ? drawIdentity(random) : { host: signer.id, keys, signer };
 }
 
 export class SeededIdentities {

@@ -26,9 +26,10 @@ import {
   openOptionValidators,
   type AutopilotOption,
 } from '../../../src/host/opening-options.ts';
+import { joinByInvite, signalingIn } from '../../../src/host/public-api.ts';
 import type { VoterPolicy } from '../../../src/member/member-options.ts';
 import type { HostSigner } from '../../../src/identity/host-keys.ts';
-import type { HostId } from '../../../src/ids.ts';
+import type { GroupId, HostId } from '../../../src/ids.ts';
 import { validateMachine, type MachineDefinition } from '../../../src/machine/machine.ts';
 import { type AppliedState, Cluster, memberName, type Undo } from '../cluster.ts';
 import { type VoterOptions, voterOptionValidators } from '../voter-options.ts';
@@ -39,6 +40,7 @@ import { VirtualStores } from './virtual-database.ts';
 import { VirtualLocks } from './virtual-locks.ts';
 import {
   type Device,
+  type FollowedLink,
   readMemberOptions,
   validateUser,
   VirtualMember,
@@ -64,6 +66,11 @@ export interface VirtualClusterOptions<State, Command, Result>
   readonly machines?: readonly Pick<MachineDefinition<unknown, never, unknown>, 'name' | 'version'>[];
   /** Runs a server whose backend creates the group. The members open it with their accounts. */
   readonly server?: boolean | VirtualServerOptions;
+  /**
+   * Runs a server without accounts or a backend, like the hosting Worker. The first member creates the group and is its
+   * owner. Cannot be combined with `server`. Default: false.
+   */
+  readonly hosted?: boolean;
   /**
    * Whether the partitions, cuts, slow links and lossy links of `runChaos` and `clusterFaults` also affect the links to
    * the group's server, which carry its commands. It changes nothing in a group without a server. Default: false.
@@ -117,6 +124,7 @@ const validators: Validators<VirtualClusterOptions<unknown, unknown, unknown>> =
   seed: integerInRange(0),
   // The server validates its own options. An address, as a page passes it, is ignored.
   server: (given) => (isServerOption(given) ? given : false) as typeof given,
+  hosted: flag,
   serverLinkFaults: flag,
   users: listOf(validateUser),
   ...openingOptions.validators,
@@ -133,6 +141,7 @@ const hasMinVoters = (given: unknown): given is Partial<VoterPolicy> =>
 
 function readOptions<State, Command, Result>(given: VirtualClusterOptions<State, Command, Result>): typeof given {
   const read = object(validators, 'machine')(given);
+  if (read.hosted && read.server) throw invalid('pass either `hosted` or `server`: a cluster has only one server');
   supportedOptions(given, (name, value) => {
     if (name === 'server') return isServerOption(value);
     if (name === 'autopilot') return hasMinVoters(value) && read.voterPolicy === undefined;
@@ -142,6 +151,9 @@ function readOptions<State, Command, Result>(given: VirtualClusterOptions<State,
 }
 
 const signalingUrl = 'ws://signaling.example';
+
+/** A hosting server admits pages anonymously, runs no machine, and never hands a group to a browser. */
+const hostingOptions: VirtualServerOptions = { authorize: () => true, machines: () => undefined, keepVote: true };
 
 /** A member of a `VirtualCluster`. */
 type Member<State, Command, Result> = VirtualMember<State, Command, Result>;
@@ -194,7 +206,11 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   readonly #machines: Pick<MachineDefinition<unknown, never, unknown>, 'name' | 'version'>[];
   /** By the index of the browser. */
   readonly #users: string[];
+  /** Where the first member creates the group, unless a backend does. */
+  #address: { readonly server?: string } = {};
   #invite: string | null = null;
+  /** The group that a browser has joined by a link of the test's choice, by the browser's host id. */
+  readonly #joinedByLink = new Map<HostId, GroupId>();
   readonly #areGuests: boolean[] = [];
   /** By the index of the member. Overrides the cluster's `earlyCommit`. */
   readonly #earlyCommits: boolean[] = [];
@@ -225,9 +241,10 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
         return this.#browserOf(sender) === this.#browserOf(receiver) ? [] : this.faultsBetween(sender, receiver);
       },
     });
-    if (!options.server) return;
+    const server = options.hosted ? hostingOptions : options.server;
+    if (!server) return;
     this.#server = new VirtualServer({
-      options: options.server === true ? {} : options.server,
+      options: server === true ? {} : server,
       machine: options.machine,
       seed: options.seed ?? 1,
       clock: this.#clock,
@@ -240,7 +257,7 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
 
   /**
    * The cluster's server and backend.
-   * @throws RaftError INVALID_ARGUMENT without the option `server`
+   * @throws RaftError INVALID_ARGUMENT without the option `server` or `hosted`
    */
   get server(): VirtualServer {
     if (this.#server === null) throw invalid('this cluster has no server: pass `server: true` to `openCluster`');
@@ -255,13 +272,14 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   /** Opens the initial members. Called once by `openCluster`. */
   async begin(): Promise<void> {
     const listed = Math.max(this.#machines.length, this.#users.length * this.#tabs);
-    const { members: count = listed || 3, minDurableCopies } = this.#options;
+    const { members: count = listed || 3, minDurableCopies, hosted = false } = this.#options;
     validators.members(count, 'members');
-    if (this.#server !== null) this.#room = await this.#server.begin(minDurableCopies);
+    if (hosted) this.#address = { server: await this.server.beginHosting() };
+    else if (this.#server !== null) this.#room = await this.#server.begin(minDurableCopies);
     const members = Array.from({ length: count }, () => this.addMember());
     for (const member of members) await member.reopen();
-    // Which browsers vote beside a server depends on their roles.
-    await (this.#server === null ? this.untilFormed(false, this.#autopilot) : this.untilLeader());
+    // Which browsers vote beside a backend depends on their roles.
+    await (this.#room === null ? this.untilFormed(hosted, this.#autopilot) : this.untilLeader());
   }
 
   /** Adds a member, and resolves when it has joined. */
@@ -272,7 +290,7 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   }
 
   #configure(index: number, options: VirtualMemberOptions): void {
-    const { machine, user, guest, earlyCommit } = readMemberOptions(options, this.#server !== null);
+    const { machine, user, guest, earlyCommit } = readMemberOptions(options, this.#room !== null);
     if (guest !== undefined) this.#areGuests[index] = guest;
     if (earlyCommit !== undefined) this.#earlyCommits[index] = earlyCommit;
     if (machine !== undefined) this.#machines[index] = machine;
@@ -280,14 +298,29 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   }
 
   /** Opens the group in the page of the member with this index and name. */
-  async #enter(host: Host, index: number, name: string): Promise<Group<State, Command, Result>> {
+  async #enter(host: Host, index: number, name: string, link?: FollowedLink): Promise<Group<State, Command, Result>> {
     const machine = (this.#machines[index] ?? this.#options.machine) as MachineDefinition<State, Command, Result>;
     const guest = this.#areGuests[index];
     const earlyCommit = this.#earlyCommits[index] ?? this.#options.earlyCommit;
-    const options = { ...openingOptions.pick(this.#options), guest, earlyCommit, autopilot: this.#autopilot };
+    const token = (): string => (this.#users[Math.floor(index / this.#tabs)] ??= name);
+    const options = {
+      ...openingOptions.pick(this.#options),
+      ...(this.#room === null ? this.#address : { token }),
+      guest,
+      earlyCommit,
+      autopilot: this.#autopilot,
+    };
+    if (link !== undefined) {
+      const group = await this.wait(joinByInvite({ ...options, ...link, machine }, (action) => action(host)));
+      this.#joinedByLink.set(host.id, group.id);
+      return group;
+    }
+    const joined = this.#joinedByLink.get(host.id);
+    // The cluster's own invite could give this browser another role.
+    const record = joined && (await host.groups()).find(({ group }) => group === joined);
+    if (record) return host.open(machine, record, options);
     if (this.#room !== null) {
-      const token = (): string => (this.#users[Math.floor(index / this.#tabs)] ??= name);
-      const call = { ...options, ...this.#room, machine, token };
+      const call = { ...options, ...this.#room, machine };
       return this.wait(
         enterRoom(
           call,
@@ -297,7 +330,7 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
       );
     }
     if (this.#invite !== null) return host.join(machine, this.#invite, options);
-    const group = await host.create(machine, signalingUrl, options);
+    const group = await host.create(machine, signalingIn(this.#address) ?? signalingUrl, options);
     this.#invite = group.invite;
     return group;
   }
@@ -341,6 +374,16 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
     return { ...browser, links: this.#identities.take().signer };
   }
 
+  async #loseBrowser(place: number): Promise<void> {
+    const tabs = this.members.filter((member) => this.#browserOf(member) === place);
+    for (const tab of tabs) await tab.crash();
+    const identity = await this.#time.stopped(this.#identities.derive());
+    const stores = new VirtualStores();
+    const shared = this.#browsers[place];
+    if (shared !== undefined) this.#browsers[place] = { ...shared, identity, stores };
+    for (const tab of tabs) tab.replaceStorage(identity, stores);
+  }
+
   protected override newMember(name: string): Member<State, Command, Result> {
     const { trace } = this.#options;
     const index = this.members.length;
@@ -362,7 +405,8 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
       crashed: (host) => {
         this.#network.dropFrames(host);
       },
-      enter: (host) => this.#enter(host, index, name),
+      enter: (host, link) => this.#enter(host, index, name, link),
+      loseBrowser: () => this.#loseBrowser(Math.floor(index / this.#tabs)),
       configure: (options) => this.#configure(index, options),
       serverAccess: (host, clock) => this.#server?.accessFor(host, clock),
       inflict: (what, begin) => this.inflict(what, begin),

@@ -1,5 +1,5 @@
 /** One member of a virtual cluster: a real `Host` that can be opened, frozen, crashed and reopened. */
-import { flag, object, text, type Validator } from '../../../src/arguments.ts';
+import { flag, object, text, validateFunction, type Validator } from '../../../src/arguments.ts';
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import type { Index } from '../../../src/core/types.ts';
 import { errorFactoryFor, RaftError } from '../../../src/errors.ts';
@@ -8,6 +8,8 @@ import type { CommandOptions } from '../../../src/group/proposing.ts';
 import type { Group } from '../../../src/group/group.ts';
 import type { GroupStatus } from '../../../src/group/status.ts';
 import { Host } from '../../../src/host/host.ts';
+import type { LinkQuestion } from '../../../src/group/personal-links.ts';
+import { readInvite } from '../../../src/identity/invite.ts';
 import type { HostId } from '../../../src/ids.ts';
 import { type MachineDefinition, validateMachine } from '../../../src/machine/machine.ts';
 import { featuresWith, type OptionalCode } from '../../../src/features/feature-set.ts';
@@ -63,6 +65,20 @@ export function readMemberOptions(given: VirtualMemberOptions, hasServer: boolea
   return validateOptions(supportedOptions(given, (name) => supported.includes(name)));
 }
 
+/** Options of `VirtualMember.join`. */
+export interface VirtualJoinOptions {
+  /** Answers the questions of a personal link. By default, the user confirms an enrolment and declines a recovery. */
+  readonly confirmLink?: ((question: LinkQuestion) => boolean | Promise<boolean>) | undefined;
+}
+
+const validateJoinOptions = object<VirtualJoinOptions>({ confirmLink: validateFunction });
+const confirmEnrolment = ({ kind }: LinkQuestion): boolean => kind === 'enrol';
+
+/** The link with which a page is loaded. */
+export interface FollowedLink extends VirtualJoinOptions {
+  readonly invite: string;
+}
+
 export type Device = 'phone' | 'computer';
 
 export interface VirtualMemberInit<State, Command, Result> {
@@ -85,7 +101,9 @@ export interface VirtualMemberInit<State, Command, Result> {
   /** Called when the host crashes, so that the network discards its undelivered frames. */
   readonly crashed: (host: HostId) => void;
   /** Opens the group on `host`: creates it, joins it, or resumes from stored data. */
-  readonly enter: (host: Host) => Promise<Group<State, Command, Result>>;
+  readonly enter: (host: Host, link?: FollowedLink) => Promise<Group<State, Command, Result>>;
+  /** Crashes all tabs of the member's browser, and replaces their storage. */
+  readonly loseBrowser: () => Promise<void>;
   /** Changes what `enter` opens the group with. */
   readonly configure: (options: VirtualMemberOptions) => void;
   /** Connects a page to the cluster's server, if it has one. */
@@ -119,8 +137,8 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
   #run: Run<State, Command, Result> | null = null;
   /** The clock of the simulated page; null while the page is closed or crashed. */
   #clock: ProcessClock | null = null;
-  /** The latest connector. After a crash it stays open until `reopen`, so peers still consider the member connected. */
-  #remains: Connector | null = null;
+  /** The page's connectors. After a crash they stay open until `reopen`, so peers still consider it connected. */
+  readonly #remains: Connector[] = [];
   #wallOffsetMs = 0;
   #runs = 0;
 
@@ -253,8 +271,23 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
   /** Reopens a closed or crashed member, optionally with another machine version or user. */
   async reopen(options: VirtualMemberOptions = {}): Promise<void> {
     this.#init.configure(options);
-    if (this.#run !== null) return;
-    this.#remains?.close();
+    if (this.#run === null) await this.#load();
+  }
+
+  /**
+   * Loads the page with a link: an invite of any role, a device link or a personal link. Resolves when the member has
+   * the group's state. A browser that has already joined stays its user, so call `loseBrowser` first.
+   * @throws RaftError as `joinGroup` does, or Error after the cluster's `timeoutMs`. The member is then closed.
+   */
+  async join(link: string, options: VirtualJoinOptions = {}): Promise<void> {
+    readInvite(link);
+    const { confirmLink = confirmEnrolment } = validateJoinOptions(options);
+    await this.close();
+    await this.#load({ invite: link, confirmLink });
+  }
+
+  async #load(link?: FollowedLink): Promise<void> {
+    for (const remains of this.#remains.splice(0)) remains.close();
     const { clock: world, time, connector, fillRandom, enter, tab, trace, device } = this.#init;
     const run = `${this.name}${++this.#runs}`;
     const clock = new ProcessClock(world.queue);
@@ -272,7 +305,11 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
       features,
       ...(device && { page: () => ({ isHidden: hiding.count > 0, isPhone: device === 'phone' }) }),
       fetch: server?.fetch,
-      connector: (received) => (this.#remains = connect(received)),
+      connector: (received, keys) => {
+        const created = connect(received, keys);
+        this.#remains.push(created);
+        return created;
+      },
       fillRandom,
       ...(trace && {
         observer: {
@@ -294,12 +331,12 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
     });
     crashed.catch(() => undefined);
     try {
-      // A secondary tab waits for the primary tab, and an account for the server, so virtual time must advance.
-      const group = await (tab || server ? time.during(enter(host)) : time.stopped(enter(host)));
+      // A secondary tab waits for the primary tab, an account for the server, and a link for a peer, which takes time.
+      const group = await (tab || server || link ? time.during(enter(host, link)) : time.stopped(enter(host)));
       this.#run = { clock, host, hiding, group, crashed, crash };
     } catch (error) {
       host.close();
-      this.#clock = null;
+      if (this.#clock === clock) this.#clock = null;
       throw error;
     }
   }
@@ -358,9 +395,22 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
     if (this.#init.tab) throw new RaftError('NOT_SUPPORTED', `${this.name} shares its storage with other tabs`);
     await this.close();
     const identity = await this.#init.time.stopped(this.#init.newIdentity());
-    this.#database = new VirtualDatabase(identity, new VirtualStores());
-    this.#owner = identity.signer;
+    this.replaceStorage(identity, new VirtualStores());
     await this.reopen();
+  }
+
+  /**
+   * Simulates a lost phone: all tabs of the browser crash, and its storage and identity are gone. The member stays
+   * closed. `join` brings it back by a link, and `reopen` as a new user.
+   */
+  loseBrowser(): Promise<void> {
+    return this.#init.loseBrowser();
+  }
+
+  /** Call it while the page is closed. @internal */
+  replaceStorage(identity: SeededIdentity, stores: VirtualStores): void {
+    this.#database = new VirtualDatabase(identity, stores);
+    this.#owner = identity.signer;
   }
 
   fillStorage(): Promise<Fault> {

@@ -76,6 +76,12 @@ export class VirtualServer implements ClusterServer {
     });
   }
 
+  /** Starts the server without a group. Resolves to the address at which a page can create one. @internal */
+  async beginHosting(): Promise<string> {
+    await this.#start();
+    return this.run((flotilla) => flotilla.address(this.#groupName));
+  }
+
   async #start(): Promise<void> {
     if (this.#process !== null) return;
     const { clock: world, time, wait } = this.#init;
