@@ -1,7 +1,7 @@
 /** Chooses the group for `openInApp`, and builds the links that share it. */
 import { invalid, orInvalid } from '../arguments.ts';
 import { browserRequests } from '../browser-requests.ts';
-import { RaftError, type RaftErrorCode } from '../errors.ts';
+import { RaftError } from '../errors.ts';
 import { openUnlessAborted, throwIfAborted, unlessAborted } from '../group/calls.ts';
 import type { WaitingListener } from '../group/status.ts';
 import { decodeInvite, encodeInvite } from '../identity/invite.ts';
@@ -13,6 +13,8 @@ import { beginJoin, completeJoin, hasBegunJoin, isJoinAbandoned } from './join-a
 import {
   captureInvite,
   clearFollowedLink,
+  damagedLink,
+  discardIfRefused,
   discardInvite,
   followedLink,
   type PendingInvite,
@@ -41,9 +43,6 @@ interface AppRequest<Opened> {
   join(invite: string, signIn: SignInWatch): Promise<Opened>;
   open(id: GroupId): Promise<Opened>;
 }
-
-/** After these errors, the same invite would fail again. */
-const refusals: readonly RaftErrorCode[] = ['INVALID_INVITE', 'INVITE_ENDED', 'BANNED', 'REMOVED', 'WRONG_MACHINE'];
 
 const tabKey = (machine: string): string => `flotilla.tab-group.${machine}`;
 const lastKey = (machine: string): string => `flotilla.last-group.${machine}`;
@@ -94,9 +93,7 @@ async function choose<Opened>(request: AppRequest<Opened>): Promise<GroupId | nu
   clearFollowedLink('damaged');
   const isStored = (group: string): boolean => all.some((stored) => stored.group === group);
   if (isGroupId(id) && (isStored(id) || pending.includes(id))) return id;
-  if (link === 'damaged') {
-    throw new RaftError('INVALID_INVITE', 'the invite is damaged or needs a newer release: copy the whole link again');
-  }
+  if (link === 'damaged') throw damagedLink();
   if (id !== undefined) throw noSuchGroup('share the result of `inviteLink`, not the address');
 
   const records = all.filter((record) => record.machine === machine);
@@ -125,11 +122,11 @@ async function choose<Opened>(request: AppRequest<Opened>): Promise<GroupId | nu
 }
 
 async function join<Opened extends OpenedGroup>(request: AppRequest<Opened>, invite: PendingInvite): Promise<Opened> {
-  const failed = (error: unknown): void => {
-    if (error instanceof RaftError && refusals.includes(error.code)) discardInvite(invite);
-  };
+  const failed = (error: unknown): void => discardIfRefused(invite, error, request.signal);
+  // A personal link also makes an ordinary invite to its group needless.
+  const invitesToGroup = pendingInvites().filter(({ group }) => group === invite.group);
   const joined = (): void => {
-    discardInvite(invite);
+    for (const each of invitesToGroup) discardInvite(each);
     remember(request.machine, invite.group);
   };
   const hasFollowedLink = followedLink() === invite.group;
@@ -186,7 +183,7 @@ export async function openAppGroup<Opened extends OpenedGroup>(request: AppReque
 
 /**
  * Returns an absolute link that invites others, and leaves the page's address as it is.
- * @param invite `group.invite`, `group.readOnlyInvite`, or the result of `group.invites.create`
+ * @param invite `group.invite`, `group.readOnlyInvite`, the result of `group.invites.create`, or a personal link
  * @param address where the link leads, such as `/boards/7` or `#/boards/7`. Default: the current address.
  * @throws RaftError INVALID_INVITE; INVALID_ARGUMENT, also for a relative address outside a page
  */
