@@ -37,6 +37,14 @@ import { untilHosted } from './until-hosted.ts';
 import { checkReachable } from './without-webrtc.ts';
 
 export type { Cause } from '../group/cause.ts';
+export {
+  type ConfirmLink,
+  type LinkQuestion,
+  type NewPersonalLink,
+  type PersonalLinkEntry,
+  type PersonalLinks,
+  personalLinks,
+} from '../group/personal-links.ts';
 export { hasInvite, inspectInvite, type InviteInfo } from '../identity/invite.ts';
 export type { SnapshotReport, StoreReport } from '../storage/inspection.ts';
 export { LevelDatabase, type LevelOptions } from '../storage/key-value/leveldb.ts';

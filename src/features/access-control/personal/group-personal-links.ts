@@ -1,0 +1,133 @@
+/** Implements `personalLinks(group)`. */
+import { membersOf } from '../../../core/configuration.ts';
+import { isQuorum } from '../../../core/quorum.ts';
+import type { Index, NodeId } from '../../../core/types.ts';
+import { RaftError } from '../../../errors.ts';
+import { type CallOptions, throwIfAborted, validateCallOptions } from '../../../group/calls.ts';
+import { Opaque } from '../../../group/opaque.ts';
+import type { NewPersonalLink, PersonalLinkEntry, PersonalLinks } from '../../../group/personal-links.ts';
+import type { EndedInvite } from '../../../group/users.ts';
+import type { FeatureContext } from '../../../host/feature-context.ts';
+import { randomOf } from '../../../host/platform.ts';
+import { encodeInvite } from '../../../identity/invite.ts';
+import { newPersonalKey } from '../../../identity/personal-key.ts';
+import { type HostId, hostOf } from '../../../ids.ts';
+import { newInviteKey } from '../keys/invite-key.ts';
+import { tableOf } from '../member/access-policy.ts';
+import type { ReplicaView } from '../replica-view.ts';
+import type { AccessTable } from '../table/access-table.ts';
+import { encodeOperation } from '../table/operations.ts';
+import { browserToDrop, enrolment, isLink, maxEnrolmentAttempts, mayHaveLink } from './link-devices.ts';
+
+/** Returns the last index that a member on another host is known to store. */
+function replicatedIndex({ member, device }: ReplicaView): Index {
+  const { leader, commit, configuration, progress } = member.components.raft.status();
+  const isOwn = (id: NodeId): boolean => hostOf(id) === device;
+  const neededOthers = commit >= configuration.version && !isQuorum(configuration, isOwn);
+  if (neededOthers || (leader !== null && !isOwn(leader))) return commit;
+  return Math.max(0, ...[...progress].map(([id, { match }]) => (isOwn(id) ? 0 : match)));
+}
+
+/** Joins the results of consecutive removals. The later one has also ended the replacements of the earlier one. */
+function mergeEnded(earlier: readonly EndedInvite[], later: readonly EndedInvite[]): readonly EndedInvite[] {
+  const replaces = (next: EndedInvite, { newLink }: EndedInvite): boolean => newLink !== null && next.link === newLink;
+  return [
+    ...earlier.map((ended) => ({ ...ended, newLink: (later.find((next) => replaces(next, ended)) ?? ended).newLink })),
+    ...later.filter((next) => !earlier.some((ended) => replaces(next, ended))),
+  ];
+}
+
+export class GroupPersonalLinks extends Opaque implements PersonalLinks {
+  readonly #context: FeatureContext;
+  readonly #replica: ReplicaView;
+  #list: readonly PersonalLinkEntry[] = [];
+
+  constructor(context: FeatureContext, replica: ReplicaView) {
+    super();
+    this.#context = context;
+    this.#replica = replica;
+  }
+
+  get list(): readonly PersonalLinkEntry[] {
+    const { member } = this.#context.replicas.visible;
+    const table = tableOf(member);
+    const browsers = new Set([this.#replica.device, ...membersOf(member.configuration).map(hostOf)]);
+    const links = table === null ? [] : [...table.devices].filter(([id]) => isLink(table, id) && !browsers.has(id));
+    // The evidence goes with the leader, but the other member's copy stays.
+    const known = new Set(this.#list.filter(({ isReplicated }) => isReplicated).map(({ device }) => device));
+    const replicated = links.every(([id]) => known.has(id)) ? 0 : replicatedIndex(this.#replica);
+    const list = links.map(([device, { user, since }]) => ({
+      device,
+      user,
+      isReplicated: known.has(device) || since <= replicated,
+    }));
+    if (JSON.stringify(list) !== JSON.stringify(this.#list)) this.#list = list;
+    return this.#list;
+  }
+
+  async create(options: CallOptions = {}): Promise<NewPersonalLink> {
+    const { group, record, platform, replicas } = this.#context;
+    const call = validateCallOptions(options);
+    const deadline = platform.clock.now() + (call.timeoutMs ?? Infinity);
+    const rest = (): CallOptions =>
+      deadline === Infinity ? call : { ...call, timeoutMs: Math.max(1, Math.floor(deadline - platform.clock.now())) };
+    // Without a leader, the operations would wait in the queue, and later add a link that nobody has received.
+    await group.barrier(rest());
+    if (!mayHaveLink(this.#table(), this.#replica.device)) {
+      throw new RaftError('NOT_ALLOWED', 'an account or a server has no personal link: sign in on the other device');
+    }
+    const { personalKey, device } = await newPersonalKey(record.group, randomOf(platform), () => {
+      throwIfAborted(call.signal);
+      replicas.checkOpen();
+    });
+    // The group may have moved to another address since it was opened.
+    const { access, signaling } = (await platform.database.group(record.group)) ?? record;
+    let endedInvites = await this.#enrol(device, rest);
+    for (const earlier of this.#linksBefore(device)) {
+      endedInvites = mergeEnded(endedInvites, await this.#remove(earlier, rest()));
+    }
+    return { link: encodeInvite({ group: record.group, access, signaling, personalKey }), device, endedInvites };
+  }
+
+  #table(): AccessTable {
+    const table = tableOf(this.#context.replicas.visible.member);
+    if (table?.isEnabled === true) return table;
+    throw new RaftError('VERSION_NOT_IN_FORCE', 'access control is off: upgrade to a version with `may` first');
+  }
+
+  async #enrol(device: HostId, rest: () => CallOptions): Promise<readonly EndedInvite[]> {
+    const { group, platform } = this.#context;
+    let ended: readonly EndedInvite[] = [];
+    for (let attempt = 1; ; attempt++) {
+      const dropped = browserToDrop(this.#table(), this.#replica);
+      if (dropped !== undefined) ended = mergeEnded(ended, await this.#remove(dropped, rest()));
+      const operations = await enrolment(group.id, newInviteKey(randomOf(platform)), device);
+      try {
+        await Promise.all(operations.map((one) => group.control.proposing.proposeSystem(encodeOperation(one), rest())));
+        return ended;
+      } catch (error) {
+        const isRefused = error instanceof RaftError && error.code === 'NOT_ALLOWED';
+        if (!isRefused || attempt === maxEnrolmentAttempts) throw error;
+      }
+    }
+  }
+
+  /** Leaves out later links, so that concurrent calls do not end each other's. */
+  #linksBefore(link: HostId): readonly HostId[] {
+    const table = this.#table();
+    const added = table.device(link);
+    return this.list
+      .filter(({ user, device }) => user === added?.user && (table.device(device)?.since ?? Infinity) < added.since)
+      .map(({ device }) => device);
+  }
+
+  async #remove(device: HostId, call: CallOptions): Promise<readonly EndedInvite[]> {
+    try {
+      return await this.#context.group.users.removeDevice(device, call);
+    } catch (error) {
+      // A concurrent call has removed it.
+      if (this.#table().device(device) === null) return [];
+      throw error;
+    }
+  }
+}
