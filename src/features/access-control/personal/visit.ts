@@ -1,0 +1,116 @@
+/**
+ * Opens a personal link in a browser that the group may not list. A visit is a second host, in memory, under the link's
+ * key. It runs as a secondary tab without a primary, so it never becomes a member, and the application never gets it.
+ * This is the entry point of a lazily loaded chunk.
+ */
+import { RaftError } from '../../../errors.ts';
+import { aborted, throwIfAborted } from '../../../group/calls.ts';
+import { whyWaiting } from '../../../group/status.ts';
+import type { FeatureContext, VisitRequest } from '../../../host/feature-context.ts';
+import { GroupOpener } from '../../../host/group-opener.ts';
+import { OpenGroups } from '../../../host/open-groups.ts';
+import { closedError, type Platform, randomOf, type StoreLocks, unsharedLock } from '../../../host/platform.ts';
+import { notifyOnChange } from '../../../host/public-api.ts';
+import { hostSigner, makeIdentity } from '../../../identity/host-keys.ts';
+import type { DecodedInvite } from '../../../identity/invite.ts';
+import { personalIdentity } from '../../../identity/personal-key.ts';
+import { noKeys } from '../../../identity/stored-keys.ts';
+import { SerialQueue } from '../../../queue.ts';
+import { MemoryDatabase } from '../../../storage/memory.ts';
+import { newInviteKey } from '../keys/invite-key.ts';
+import { endedLinkError } from './ended-link.ts';
+import { LinkQuestions } from './link-questions.ts';
+import { VisitingBrowser } from './visiting-browser.ts';
+import { Visitor, type VisitParts } from './visitor.ts';
+
+type FindParts = (context: FeatureContext) => VisitParts | undefined;
+
+/** Leaves out everything through which a host reaches the browser's storage. */
+async function visitPlatform({ host, invite, personalKey }: VisitRequest): Promise<Platform> {
+  const { clock, fillRandom, fetch, connector } = host.groups.platform;
+  const person = await personalIdentity(invite.group, personalKey);
+  const database = new MemoryDatabase(person);
+  // Several browsers may open one link at once, so each connects under a key of its own, as tabs do.
+  const keys = { owner: await hostSigner(person), identity: await hostSigner(await makeIdentity()) };
+  const locks: StoreLocks = {
+    take: (store) => Promise.resolve(store === invite.group ? null : unsharedLock),
+    waitFor: () => new Promise(() => undefined),
+    preempt: () => undefined,
+  };
+  return {
+    clock,
+    fillRandom,
+    fetch,
+    database,
+    shared: { database, durability: 'memory', locks },
+    connector: (received) => connector(received, keys),
+    isVisit: true,
+  };
+}
+
+/** Returns the function that ends the reports. */
+function reportWaiting({ group }: FeatureContext, { waiting }: VisitRequest['call']): () => void {
+  const notify = waiting && notifyOnChange(waiting);
+  const report = (): void => notify?.(...whyWaiting(group.status()));
+  report();
+  return group.control.observables.status.on(report);
+}
+
+async function visitOnce(init: VisitRequest, questions: LinkQuestions, findParts: FindParts): Promise<void> {
+  const { host, request, invite, call } = init;
+  const { signal } = call;
+  const platform = await visitPlatform(init);
+  throwIfAborted(signal);
+  if (host.groups.isClosed) throw closedError();
+  const changing = new SerialQueue();
+  const owner = { open: () => Promise.reject(closedError()), released: () => undefined };
+  const groups = new OpenGroups(platform, host.groups.features, changing, owner);
+  const end = (reason: RaftError): void => {
+    if (!groups.isClosed) groups.close(reason);
+  };
+  const abort = (): void => signal && end(aborted(signal, 'unknown'));
+  const endTask = host.addTask({ place: invite, pause: () => groups.pause(), resume: () => groups.resume(), end });
+  signal?.addEventListener('abort', abort);
+  try {
+    const options = { ...request.options, outbox: false, history: false, presence: undefined, logger: undefined };
+    const opener = new GroupOpener(platform, groups, changing);
+    const group = await opener.join({ ...request, options }, invite, { keys: noKeys });
+    const context = groups.get(group.id);
+    const parts = context && findParts(context);
+    if (!context || !parts) throw group.control.replica().member.stopped ?? closedError();
+    host.opener.checkReach(request, context.record.signaling);
+    // The record collects the group's secrets, with which a recovered browser proves itself to the others (P13).
+    await platform.database.addGroup(context.record);
+    const stopReporting = reportWaiting(context, call);
+    await new Visitor({ context, ...parts, browser: new VisitingBrowser(init), questions })
+      .run()
+      .finally(stopReporting);
+  } finally {
+    signal?.removeEventListener('abort', abort);
+    end(closedError());
+    endTask();
+  }
+}
+
+/** See `Features.visit`. */
+export async function visit(init: VisitRequest, findParts: FindParts): Promise<DecodedInvite> {
+  const { host, request, invite, call } = init;
+  const { platform } = host.groups;
+  if (request.machine.hasPeople === undefined) {
+    throw new RaftError('INVALID_INVITE', 'a personal link needs a machine that defines `may`: use an ordinary invite');
+  }
+  const questions = new LinkQuestions(call.confirmLink ?? platform.confirmLink);
+  for (;;) {
+    try {
+      await visitOnce(init, questions, findParts);
+      break;
+    } catch (error) {
+      if (!(error instanceof RaftError)) throw error;
+      if (error.code === 'INVITE_ENDED' || error.code === 'REMOVED') throw endedLinkError(error);
+      if (error.code !== 'RECOVERED') throw error;
+    }
+  }
+  const keys = (await platform.database.group(invite.group))?.keys;
+  // The browser is admitted by its own key. This one admits nobody, and only makes it store a member that has roles.
+  return keys === undefined || keys.isOut === true ? { ...invite, key: newInviteKey(randomOf(platform)) } : invite;
+}
