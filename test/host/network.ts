@@ -49,11 +49,11 @@ export class TestNetwork extends MemoryNetwork {
 
   /** @param minor the minor wire version that the host announces */
   connector(host: HostId, minor?: number): ConnectorFactory {
-    return (received) => {
+    return (received, keys) => {
       const identity = this.#signers.get(host);
       const owner = this.#signers.get(this.#owners.get(host) ?? host);
       if (identity === undefined || owner === undefined) throw new Error(`the key of ${host} is unknown`);
-      return this.attach({ identity, owner, clock: this.#clock, minor })(received);
+      return this.attach({ identity, owner, clock: this.#clock, minor })(received, keys);
     };
   }
 }
