@@ -43,7 +43,8 @@ const lookUpChapters = [
   chapter('Write the reducer', guides('determinism', 'large-state', 'scheduled-commands', 'recipes')),
   chapter('Build the page', [
     'tutorial',
-    ...guides('vue-and-svelte', 'angular', 'routing', 'rooms', 'access-control', 'presence', 'connection-status'),
+    ...guides('forms', 'vue-and-svelte', 'angular', 'routing', 'rooms', 'access-control', 'personal-links'),
+    ...guides('presence', 'connection-status'),
   ]),
   chapter('Keep and recover data', guides('persistence', 'multi-tab', 'history', 'recovery')),
   chapter('Test and debug', guides('development', 'testing', 'observability')),

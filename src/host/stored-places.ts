@@ -22,7 +22,7 @@ export const places = [
   /** The group's record with its secrets, and the member's store: log, snapshots and own outbox. */
   'member',
   'idleTime',
-  /** The invite that `captureInvite` holds until the group is joined. */
+  /** The invite that `captureInvite` holds, and the personal link in a tab's `sessionStorage`, until the group is joined. */
   'pendingInvite',
   /** A server's index entry, with the group's topics, invite keys, feed positions and ids of rerun commands. */
   'serverIndex',
