@@ -229,7 +229,10 @@ function mainProblem(
   if (ending) return ending.userMessage;
   // A failing disk explains the stall that it causes. A fallback to memory is permanent, so it must not hide a wait.
   if (storageProblem !== undefined && durability !== 'memory') return storageProblem;
-  if (cause && noLeader !== null && !scheduleCauses.includes(cause.kind)) return noLeader;
+  if (cause && noLeader !== null && !scheduleCauses.includes(cause.kind)) {
+    // The voters that this tab awaits may have continued without it.
+    return splitProblem === undefined ? noLeader : `${noLeader}; ${splitProblem}`;
+  }
   const isIsolated = signaling !== 'connected' && connection && isolatingCauses.includes(connection.kind);
   const signalingProblem = isIsolated ? describeCause(connection, 0) : status.signalingProblem;
   const warning = splitProblem ?? versionProblem ?? storageProblem ?? signalingProblem ?? serverProblem;

@@ -12,7 +12,7 @@ import type { HostSigner } from './host-keys.ts';
  * Encodes the signed statement: the group id and the ids of all recoveries so far. Log positions are omitted, because a
  * later restore from a backup can change the position of an earlier recovery.
  */
-export const recoveryStatement = (group: GroupId, generation: Generation): Uint8Array =>
+export const recoveryStatement = (group: GroupId, generation: readonly Pick<Recovery, 'id'>[]): Uint8Array =>
   encode(['flotilla recovery', group, ...generation.map(({ id }) => id)]);
 
 /** Returns the generation `before` extended by `recovery`, which is signed by `signer`. */

@@ -4,8 +4,9 @@ import { FieldReader } from '../../encoding/field-reader.ts';
 import { decode } from '../../encoding/msgpack.ts';
 import { publicKeyBytes, signatureBytes } from '../../identity/crypto.ts';
 import { isInvite } from '../../identity/stored-keys.ts';
+import { isGroupId } from '../../ids.ts';
 import { isSecret } from './table/operations.ts';
-import type { JoinOperation, TokenFields } from './token-fields.ts';
+import type { JoinOperation, SignedRecovery, TokenFields } from './token-fields.ts';
 
 const proofBytes = 32;
 
@@ -22,10 +23,15 @@ export function readToken(text: string): TokenFields | null {
       proof: fields.bytesOrNull(proofBytes),
       recoveries: { total: count(), unsigned: count() },
       fallback: fields.remaining > 0 ? fields.record(readJoin) : null,
+      ...(fields.remaining > 0 && { linkRecovery: readRecovery(fields) }),
     };
   } catch {
     return null;
   }
+}
+
+function readRecovery(fields: FieldReader): SignedRecovery {
+  return { ids: fields.list((ids) => ids.text(isGroupId)), proof: fields.bytes(publicKeyBytes + signatureBytes) };
 }
 
 function readJoin(fields: FieldReader): Pick<JoinOperation, 'invite' | 'proof'> {

@@ -14,6 +14,10 @@ export class KeyStore {
     this.#group = group;
   }
 
+  async read(): Promise<GroupKeys> {
+    return (await this.#database.group(this.#group))?.keys ?? noKeys;
+  }
+
   /**
    * Applies `change` to the stored keys. Re-reads the record first, because another tab may have changed it. Does
    * nothing if the group is no longer stored.

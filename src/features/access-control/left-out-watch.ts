@@ -1,7 +1,7 @@
 /**
  * Reports a recovered group that does not admit this browser, while this side continues too (P14). Such sides have no
  * link, so nothing tells us when the other one goes offline. We therefore repeat our request, and see the other side
- * for as long as it keeps denying it.
+ * for as long as it keeps denying it. Also reports what a recovery by personal link has left unresolved (P49, P50).
  */
 import { RaftError } from '../../errors.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
@@ -20,9 +20,14 @@ const sentence = 'somebody has a separate version of this data, and your changes
 export class LeftOutWatch {
   readonly #context: FeatureContext;
   readonly #online = new Map<HostId, { readonly side: OtherSide; readonly stopAsking: () => void }>();
+  readonly #returnedUsers: () => readonly string[];
+  /** The sentence about a recovery by personal link that this member has not followed. */
+  #notFollowed: string | undefined;
   #isDismissed = false;
 
-  constructor(context: FeatureContext) {
+  /** @param returnedUsers see `RecoveryPolicy.returnedUsers` */
+  constructor(context: FeatureContext, returnedUsers: () => readonly string[]) {
+    this.#returnedUsers = returnedUsers;
     this.#context = context;
   }
 
@@ -32,7 +37,22 @@ export class LeftOutWatch {
       if (tableOf(this.#context.replicas.networked.member)?.wasRemoved(browser) === true) continue;
       return side.isSigned ? `${sentence}: to join it, ask them for a new invite link` : sentence;
     }
-    return undefined;
+    if (this.#isDismissed) return undefined;
+    const names = this.#returnedUsers().join(', ');
+    if (this.#notFollowed !== undefined || names === '') return this.#notFollowed;
+    return `a removed device of ${names} has access again, because older data was restored: ask an owner to remove it`;
+  }
+
+  /** See `LinkRecoveriesInit.onNotFollowed`. The holder of an ended link can cause this, so it suggests no deletion. */
+  notFollowed(isAllowed: boolean): void {
+    const { group, replicas } = this.#context;
+    if (replicas.isStopped() || group.split !== null) return;
+    const message = isAllowed
+      ? 'an owner has recovered the group by personal link: this browser follows when it meets hers, or a member it knows'
+      : "the group was recovered elsewhere by a personal link that has ended or is no longer an owner's: this browser does not follow";
+    this.#notFollowed = isAllowed ? `${sentence}: ask an owner to open it while you are online` : sentence;
+    group.control.reportConflict(group.id, new RaftError('RECOVERED_TWICE', message));
+    group.control.changed();
   }
 
   deniedBy(side: OtherSide): void {
@@ -65,6 +85,7 @@ export class LeftOutWatch {
     if (this.problem === undefined) return;
     this.#isDismissed = true;
     for (const browser of this.#online.keys()) this.#forget(browser);
+    this.#context.group.control.changed();
   }
 
   close(): void {

@@ -14,6 +14,12 @@ export interface RecoveryCounts {
   readonly unsigned: number;
 }
 
+/** The proof of a recovery, with the ids that it signs: those of all earlier recoveries, and then its own. */
+export interface SignedRecovery {
+  readonly ids: readonly GroupId[];
+  readonly proof: Uint8Array;
+}
+
 export interface TokenFields {
   readonly key: Uint8Array;
   readonly signature: Uint8Array;
@@ -26,6 +32,8 @@ export interface TokenFields {
   readonly recoveries: RecoveryCounts;
   /** A second invite, to try if the group refuses `join`. Earlier releases ignore it. */
   readonly fallback: TokenFields['join'];
+  /** See `LinkRecoveries`. Only a token without `join` has it. Earlier releases ignore it. */
+  readonly linkRecovery?: SignedRecovery | null | undefined;
 }
 
 /** Returns what a browser signs to show that `linkHost` is one of its tabs. */
@@ -36,8 +44,20 @@ export function countRecoveries(generation: Generation): RecoveryCounts {
   return { total: generation.length, unsigned: generation.findLastIndex(({ proof }) => proof === undefined) + 1 };
 }
 
-export function writeToken({ key, signature, join, last, proof, recoveries, fallback }: TokenFields): string {
+export function writeToken({
+  key,
+  signature,
+  join,
+  last,
+  proof,
+  recoveries,
+  fallback,
+  linkRecovery,
+}: TokenFields): string {
   const { total, unsigned } = recoveries;
-  const fields = [key, signature, join && [join.invite, join.proof], last, proof, total, unsigned];
-  return toBase64Url(encode(fallback === null ? fields : [...fields, [fallback.invite, fallback.proof]]));
+  const fields: unknown[] = [key, signature, join && [join.invite, join.proof], last, proof, total, unsigned];
+  if (fallback !== null) fields.push([fallback.invite, fallback.proof]);
+  // Earlier releases require a well-formed `fallback` before any further field, but do not use it without `join`.
+  else if (linkRecovery && join === null) fields.push(['-', signature], linkRecovery.ids, linkRecovery.proof);
+  return toBase64Url(encode(fields));
 }
