@@ -1,5 +1,9 @@
 /** Bundles the worker of the server simulation, and applies a mutant to its sources. */
+import { symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import type { Plugin } from 'vite';
+import { extract } from '../../test/released/archives.ts';
 import type { ServerMutant } from '../../test/server-simulation/mutants/server-mutant.ts';
 import { type Bundle, bundleWorker } from '../simulate/bundle.ts';
 
@@ -26,9 +30,15 @@ function mutate({ name, edits }: ServerMutant): Plugin {
 }
 
 /** @param entry the worker's main module */
-export function bundleServerWorker(
+export async function bundleServerWorker(
   mutant: ServerMutant | null,
   entry: URL = new URL('./worker.ts', import.meta.url),
 ): Promise<Bundle> {
-  return bundleWorker(entry, { plugins: mutant === null ? [] : [mutate(mutant)] });
+  const bundle = await bundleWorker(entry, { plugins: mutant === null ? [] : [mutate(mutant)] });
+  // The plan `personal-links` imports 0.9.0 from here. Bundling it would slow down the start of every other plan.
+  const released = join(bundle.path, '../released');
+  extract('0f70c17e', 'node.br', released);
+  writeFileSync(join(released, 'package.json'), JSON.stringify({ type: 'module' }));
+  symlinkSync(fileURLToPath(new URL('../../node_modules', import.meta.url)), join(released, 'node_modules'), 'junction');
+  return bundle;
 }
