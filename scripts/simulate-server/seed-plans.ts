@@ -8,6 +8,7 @@ import {
   firstMixedSeed,
   firstNodeHibernationSeed,
   firstPeopleSeed,
+  firstPersonalLinkSeed,
   firstReleaseSeed,
 } from '../../test/server-simulation/plan.ts';
 import { maxSeed } from '../shared/command-line.ts';
@@ -22,7 +23,8 @@ export type PlanName =
   | 'mixed'
   | 'people'
   | 'adoption'
-  | 'releases';
+  | 'releases'
+  | 'personal-links';
 
 /** Each range includes `first` and excludes `end`. */
 const ranges: Readonly<Record<PlanName, { readonly first: number; readonly end: number }>> = {
@@ -35,7 +37,8 @@ const ranges: Readonly<Record<PlanName, { readonly first: number; readonly end: 
   mixed: { first: firstMixedSeed, end: firstPeopleSeed },
   people: { first: firstPeopleSeed, end: firstAdoptionSeed },
   adoption: { first: firstAdoptionSeed, end: firstReleaseSeed },
-  releases: { first: firstReleaseSeed, end: maxSeed + 1 },
+  releases: { first: firstReleaseSeed, end: firstPersonalLinkSeed },
+  'personal-links': { first: firstPersonalLinkSeed, end: maxSeed + 1 },
 };
 
 export const planNames = Object.keys(ranges) as readonly PlanName[];

@@ -1,6 +1,7 @@
 /** Checks that a batch of runs has exercised what it claims to. */
 import { excuses } from './model/losses.ts';
 import { habits } from './people/habits.ts';
+import { clubSteps } from './personal-links/personal-links.ts';
 import {
   firstAccountSeed,
   firstAdoptionSeed,
@@ -10,6 +11,7 @@ import {
   firstMixedSeed,
   firstNodeHibernationSeed,
   firstPeopleSeed,
+  firstPersonalLinkSeed,
   firstReleaseSeed,
 } from './plan.ts';
 import { situations } from './releases/old-tabs.ts';
@@ -171,6 +173,23 @@ const inEveryReleaseBatch = [
   'second tab',
 ];
 
+const inEveryPersonalLinkBatch = [
+  ...clubSteps.map(({ name }) => name),
+  'replaced link refused',
+  "removed user's link refused",
+  'return while no owner is online',
+  'link in two tabs',
+  'link opened twice',
+  'fault during a return',
+  'crash during a return',
+  'crash during a replacement',
+  'crash during a recovery',
+  'recovery from a removed user',
+  'recovery from a member of 0.9.0',
+  'leader of 0.9.0',
+  'group recovered',
+];
+
 /** Outcomes of about one run in 100 to 200, which a smaller batch often lacks by chance. */
 const rareOutcomes = ['group recovered'];
 
@@ -218,7 +237,8 @@ export function coverageGaps(results: readonly RunResult[]): readonly string[] {
     ...(count(firstMixedSeed, firstPeopleSeed) >= seedsForBackendCoverage ? inEveryMixedBatch : []),
     ...(count(firstPeopleSeed, firstAdoptionSeed) >= seedsForCoverage ? inEveryPeopleBatch : []),
     ...(count(firstAdoptionSeed, firstReleaseSeed) >= seedsForBackendCoverage ? inEveryAdoptionBatch : []),
-    ...(count(firstReleaseSeed, Infinity) >= seedsForBackendCoverage ? inEveryReleaseBatch : []),
+    ...(count(firstReleaseSeed, firstPersonalLinkSeed) >= seedsForBackendCoverage ? inEveryReleaseBatch : []),
+    ...(count(firstPersonalLinkSeed, Infinity) >= seedsForCoverage ? inEveryPersonalLinkBatch : []),
   ];
   return [
     ...passed.flatMap(({ seed, counts }) =>

@@ -104,6 +104,9 @@ export const firstAdoptionSeed = 4_294_000_000;
 /** Seeds from here on deploy edits, forks and rollbacks. They have no `Plan`: see `releases/team.ts`. */
 export const firstReleaseSeed = 4_294_400_000;
 
+/** Seeds from here on have users who return by personal links. They have no `Plan`: see `personal-links/club.ts`. */
+export const firstPersonalLinkSeed = 4_294_900_000;
+
 export const noSizeLimit = 256e6;
 export const smallGroupBytes = 60_000;
 

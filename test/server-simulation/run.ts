@@ -11,7 +11,10 @@ import { hostMutants } from './mutants/host-mutants.ts';
 import { installOnOpen } from './on-open.ts';
 import { playMeetings } from './people/meetings.ts';
 import { Party } from './people/party.ts';
-import { firstAdoptionSeed, firstPeopleSeed, firstReleaseSeed } from './plan.ts';
+import { loadReleasedBuild } from './personal-links/builds.ts';
+import { Club } from './personal-links/club.ts';
+import { playPersonalLinks } from './personal-links/personal-links.ts';
+import { firstAdoptionSeed, firstPeopleSeed, firstPersonalLinkSeed, firstReleaseSeed } from './plan.ts';
 import { playReleases } from './releases/releases.ts';
 import { Team } from './releases/team.ts';
 import type { Report, RunResult } from './report.ts';
@@ -117,6 +120,7 @@ async function play(stage: Stage, scenario: Scenario | null): Promise<void> {
 }
 
 export function runSeed(seed: number, scenario: Scenario | null = null): Promise<RunResult> {
+  if (seed >= firstPersonalLinkSeed) return runPersonalLinks(seed);
   if (seed >= firstReleaseSeed) return runReleases(seed);
   if (seed >= firstAdoptionSeed) return runAdoption(seed);
   if (seed >= firstPeopleSeed) return runParty(seed);
@@ -141,6 +145,12 @@ function runReleases(seed: number): Promise<RunResult> {
   const team = new Team(seed);
   const { scheduler, report } = team;
   return run({ seed, scheduler, report, maxEvents: maxEventsPerRun }, () => playReleases(team));
+}
+
+async function runPersonalLinks(seed: number): Promise<RunResult> {
+  const club = new Club(seed, await loadReleasedBuild());
+  const { scheduler, report } = club;
+  return run({ seed, scheduler, report, maxEvents: maxEventsPerRun }, () => playPersonalLinks(club));
 }
 
 /** Runs weeks in the life of a group that no server hosts. */

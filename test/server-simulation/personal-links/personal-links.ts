@@ -1,0 +1,34 @@
+/** One run of the plan `personal-links`: random steps, each followed by a comparison with the model. */
+import { currentBuild } from './builds.ts';
+import type { Club } from './club.ts';
+import { recoverySteps } from './recovery-steps.ts';
+import { hasEnded } from './register.ts';
+import { admit, type ClubStep, hasLink, loseAndReturn, tryEndedLink, userSteps } from './user-steps.ts';
+
+export const clubSteps: readonly ClubStep[] = [...userSteps, ...recoverySteps];
+
+const stepsPerRun = 4;
+
+export async function playPersonalLinks(club: Club): Promise<void> {
+  const { dice, report, server, register, releasedBuild } = club;
+  await server?.untilServing();
+  for (const build of [currentBuild, releasedBuild, currentBuild, dice.pick([currentBuild, releasedBuild])])
+    await admit(club, build);
+  await club.check();
+  const steps = clubSteps.filter(({ isHosted }) => isHosted === undefined || isHosted === (server !== null));
+  for (let taken = 0; taken < stepsPerRun; taken++) {
+    const step = dice.weighted(steps);
+    if (step === undefined) continue;
+    await club.scheduler.sleep(dice.duration(10, 5000));
+    report.tell(`step: ${step.name}`);
+    report.count(step.name);
+    if (club.online.some((page) => !hasLink(page) && page.group?.status().member.role === 'leader'))
+      report.count('leader of 0.9.0');
+    await step.take(club);
+    await club.check();
+  }
+  report.tell('step: try an ended link and a valid one');
+  await tryEndedLink(club, dice.pick(register.links.filter(hasEnded)));
+  await loseAndReturn(club, club.pick(hasLink));
+  await club.check();
+}
