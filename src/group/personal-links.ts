@@ -55,24 +55,46 @@ export interface LinkQuestion {
 /** Asks the user, and returns true if she confirms. */
 export type ConfirmLink = (question: LinkQuestion) => boolean | Promise<boolean>;
 
-/** The change of this browser to the user of a link that it could not use. @internal */
-export interface UserSwitch {
+/** What a user confirms before this browser passes to the user of a link that it could not use. @internal */
+export interface SwitchTerms {
+  /** The link's public id. */
+  readonly link: string;
   readonly user: { readonly id: PersonId; readonly name: string };
-  /** Whether the current user has no other browser and no personal link, and so leaves the group. */
-  readonly isLastDevice: boolean;
+  /** The current user's best other way into the group. With `nothing` she leaves it; otherwise its invites end. */
+  readonly remains: 'browser' | 'link' | 'nothing';
   /** Whether this is the last browser of the only owner, in which case `run` refuses. */
   readonly isOnlyOwner: boolean;
-  readonly endsInvites: boolean;
   /** Whether the link is among the invites that end, so that this browser only leaves. */
   readonly needsNewLink: boolean;
+}
+
+/** The caller's care for the current user's unsaved work. @internal */
+export interface SwitchSteps {
+  /** Rejects to prevent the switch. */
+  beforeLeaving(): Promise<void>;
+  afterLeaving(): Promise<void>;
+}
+
+/** @internal */
+export interface UserSwitch extends SwitchTerms {
   /** Removes this browser from its user, and adds it to the link's. The group stops, and can then be reopened. */
-  run(options: { readonly discardsChanges: boolean }): Promise<void>;
+  run(steps: SwitchSteps): Promise<void>;
+}
+
+/** @internal */
+export interface OwnerFacts {
+  /** The owners other than servers. */
+  readonly owners: readonly PersonId[];
+  /** Whether `users.takeOver` would make this user an owner now. */
+  readonly mayTakeOver: boolean;
 }
 
 /** @internal */
 export interface People {
   readonly links: PersonalLinks;
   userSwitch(): UserSwitch | null;
+  /** Returns null in a group with accounts, and while the group does not list this browser. */
+  ownerFacts(): OwnerFacts | null;
 }
 
 /** The entry of each open group whose machine defines `may`. @internal */
