@@ -6,7 +6,7 @@
 
 /** In the order of deletion. `member` comes late, because a repeated deletion finds the others through its record. */
 export const places = [
-  /** Drafts, the items of the 0.8.0 starter, and kept changes that are only in a page's memory. */
+  /** Drafts, answers to reminders, the items of the 0.8.0 starter, and kept changes that are only in a page's memory. */
   'drafts',
   /** The logs that recoveries have set aside, each of which is a group with all these places. */
   'copies',

@@ -72,6 +72,16 @@ export interface Reloads {
   findBuild(address: string): Promise<string | false>;
 }
 
+/** How a user takes a link out of a page. */
+export interface LinkOutlets {
+  /** Returns the page's address with a link's fragment. */
+  addressOf(link: string): string;
+  copy(address: string): Promise<void>;
+  /** Resolves with false if the user cancels. Absent without the Web Share API. */
+  readonly share?: (address: string) => Promise<boolean>;
+  download(name: string, text: string): void;
+}
+
 export interface SyncEnvironment {
   /** The page's clock. That of a group ends with its host. */
   readonly clock: Clock;
@@ -82,6 +92,8 @@ export interface SyncEnvironment {
   readonly fields: EditedFields;
   readonly reloads: Reloads;
   readonly memory: PageMemory;
+  /** Absent outside a window. */
+  readonly outlets?: LinkOutlets;
   isHidden(): boolean;
   randomId(): string;
   /**

@@ -11,6 +11,7 @@ import type { PageEvent, SyncEnvironment, TabNote, TextStorage } from './environ
 import { browserLocks, localLocks } from './page-locks.ts';
 import { createPageMemory } from './page-memory.ts';
 import { pageReloads } from './page-reloads.ts';
+import { pageOutlets } from './people/link-outlets.ts';
 
 const channelName = 'flotilla.sync';
 
@@ -142,6 +143,7 @@ function windowEnvironment(events: PageEvents): SyncEnvironment {
     sessionStorage: session,
     fields: new PageFields(shared.clock, () => events.emit({ kind: 'fields' })),
     reloads: pageReloads(session),
+    outlets: pageOutlets(shared.clock),
     isHidden: () => document.hidden,
   };
 }

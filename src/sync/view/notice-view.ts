@@ -35,7 +35,7 @@ export class NoticeView implements ActionOwner {
   readonly #box: Element;
   readonly #quote = element('legend', { 'data-part': 'quote', ...ownWords });
   readonly #text = element('p', { 'data-part': 'text' });
-  readonly #unstored = element('textarea', { readonly: '', rows: '3', ...ownWords });
+  readonly #copyable = element('textarea', { readonly: '', rows: '3', ...ownWords });
   readonly #choices = element('div', { 'data-part': 'choices' });
   readonly #actions = element('div', { 'data-part': 'actions' });
   readonly #failure = element('p', { role: 'alert', 'data-part': 'failure' });
@@ -67,17 +67,17 @@ export class NoticeView implements ActionOwner {
     // A failure belongs to the situation in which it happened.
     if (text !== this.#shownText) this.showFailure(undefined);
     this.#shownText = text;
-    const isUnstored = kind === 'unstored';
-    if (isUnstored) setAttribute(this.#unstored, 'aria-label', text);
+    const isCopyable = kind === 'unstored' || kind === 'people';
+    if (isCopyable) setAttribute(this.#copyable, 'aria-label', text);
     if (choices !== undefined) setAttribute(this.#root, 'aria-label', labels[kind]);
     const boxes = this.#choiceViews.map(choices ?? [], (view, choice) => view.render(choice));
     const buttons = this.#actionViews.map(actions, (view, action) => view.render(action, labels));
     withChildren(this.#choices, boxes);
     withChildren(this.#actions, buttons);
     withChildren(this.#box, [
-      quote !== undefined && !isUnstored && withText(this.#quote, quote),
+      quote !== undefined && !isCopyable && withText(this.#quote, quote),
       withText(this.#text, text),
-      quote !== undefined && isUnstored && withText(this.#unstored, quote),
+      quote !== undefined && isCopyable && withText(this.#copyable, quote),
       boxes.length > 0 && this.#choices,
       buttons.length > 0 && this.#actions,
       this.#box.contains(this.#failure) && this.#failure,

@@ -20,6 +20,7 @@ const knownKinds = [
   'refused',
   'draft',
   'result',
+  'people',
 ];
 
 const showMoreStep = 20;

@@ -1,0 +1,51 @@
+/** Remembers, for all tabs, how a user has answered the reminders about her links. It never holds a link. */
+import { remindersKey } from '../../browser/kept-text.ts';
+import type { SyncContext } from '../context.ts';
+
+/** Other code may have overwritten the item, so values are only compared. */
+interface Answers {
+  readonly user?: unknown;
+  /** The device id of the personal link that she has saved. */
+  readonly saved?: unknown;
+  /** The link whose entry another member has stored, with the number of recoveries until then. */
+  readonly replicated?: unknown;
+  /** The date at which she pressed "Later". */
+  readonly postponedAt?: unknown;
+  /** The id of the invite for which she has declined a replacement. */
+  readonly declinedInvite?: unknown;
+}
+
+export class Reminders {
+  readonly #context: SyncContext;
+  readonly #key: string;
+  /** The answers that could not be stored. */
+  #unstored: Answers | null = null;
+
+  constructor(context: SyncContext) {
+    this.#context = context;
+    this.#key = remindersKey(context.group.id);
+    context.environment.listen((event) => {
+      if (event.kind === 'storage' && event.key === this.#key) context.changed();
+    }, context.signal);
+  }
+
+  read(): Answers {
+    const answers = this.#unstored ?? this.#readStored();
+    return answers.user === this.#context.group.me?.id ? answers : {};
+  }
+
+  write(change: Answers): void {
+    const { group, host, environment } = this.#context;
+    const answers = { ...this.read(), ...change, user: group.me?.id };
+    const usesDisk = host.table !== undefined && group.status().stopped === null;
+    this.#unstored = usesDisk && environment.localStorage.set(this.#key, JSON.stringify(answers)) ? null : answers;
+  }
+
+  #readStored(): Answers {
+    try {
+      return Object(JSON.parse(this.#context.environment.localStorage.get(this.#key) ?? '{}')) as Answers;
+    } catch {
+      return {};
+    }
+  }
+}

@@ -1,0 +1,47 @@
+/** A link in a notice, with the buttons that copy, share and download it. It is only ever in memory. */
+import type { SyncContext } from '../context.ts';
+import type { NoticeAction, SyncNotice } from '../types.ts';
+
+type Way = 'copy' | 'share' | 'download';
+
+export class ShownLink {
+  readonly #context: SyncContext;
+  readonly #address: string;
+  readonly #kind: 'personal' | 'invite';
+  #exported: Way | null = null;
+
+  constructor(context: SyncContext, link: string, kind: 'personal' | 'invite') {
+    this.#context = context;
+    this.#address = context.environment.outlets?.addressOf(link) ?? link;
+    this.#kind = kind;
+  }
+
+  notice(id: string, lead: string, done: NoticeAction): SyncNotice {
+    const text = this.#exported === null ? lead : `${lead} ${this.#context.texts.linkExported(this.#exported)}`;
+    return { id, kind: 'people', text, quote: this.#address, actions: [...this.#actions(), done] };
+  }
+
+  #actions(): NoticeAction[] {
+    const { environment, texts } = this.#context;
+    const { outlets } = environment;
+    if (outlets === undefined) return [];
+    const address = this.#address;
+    const actions = [this.#action('copy', () => outlets.copy(address))];
+    if (outlets.share !== undefined) actions.push(this.#action('share', () => outlets.share?.(address)));
+    if (this.#kind === 'invite') return actions;
+    const download = (): void => outlets.download(`${texts.linkFileName}.txt`, `${texts.linkFile}\n\n${address}\n`);
+    return [...actions, this.#action('download', download)];
+  }
+
+  #action(way: Way, step: () => unknown): NoticeAction {
+    const context = this.#context;
+    return context.action(context.texts.exportLink(way), async () => {
+      try {
+        if ((await step()) !== false) this.#exported = way;
+        return undefined;
+      } catch {
+        return context.texts.linkNotExported;
+      }
+    });
+  }
+}
