@@ -44,6 +44,7 @@ export function validateSyncOptions(given: SomeOptions): SomeOptions {
     lostChanges: validateFunction,
     copy: validateFunction,
     upgrade: flag,
+    people: flag,
   });
   return validate(given);
 }

@@ -1,0 +1,85 @@
+/** Decides which notices about links and owners a user sees, in the sync status and in `personalLinkStatus`. */
+import type { OwnerFacts, People } from '../../group/personal-links.ts';
+import { differenceOf } from '../../machine/plain-difference.ts';
+import type { Part, SyncContext } from '../context.ts';
+import { blockingError } from '../kept-rows.ts';
+import { StatusStore } from '../status-store.ts';
+import type { SyncNotice, SyncStatus } from '../types.ts';
+import { InviteNotices } from './invite-notices.ts';
+import { LinkSaving } from './link-saving.ts';
+import { Reminders } from './reminders.ts';
+
+/** How often an idle page checks whether a reminder or a takeover has become due. */
+const reviewMs = 60 * 60 * 1000;
+
+export class PeopleNotices implements Part {
+  /** The store of `personalLinkStatus`. While it has a subscriber, the sync status leaves the links to it. */
+  readonly panel: StatusStore;
+  readonly #context: SyncContext;
+  readonly #people: People;
+  readonly #invites: InviteNotices;
+  readonly #saving: LinkSaving;
+  #isPanelShown = false;
+  #hasHeldSomething = false;
+
+  constructor(context: SyncContext, people: People) {
+    const { clock } = context.environment;
+    const reminders = new Reminders(context);
+    this.#context = context;
+    this.#people = people;
+    this.#invites = new InviteNotices(context, reminders);
+    this.#saving = new LinkSaving(context, people.links, reminders, this.#invites);
+    const reconcile = (hasSubscriber: boolean): void => {
+      if (hasSubscriber !== this.#isPanelShown) context.changed();
+      this.#isPanelShown = hasSubscriber;
+    };
+    this.panel = new StatusStore({ compute: () => this.#panelStatus(), reconcile }, clock);
+    const stopReviews = clock.every(reviewMs, () => context.changed());
+    context.signal.addEventListener('abort', stopReviews);
+  }
+
+  reconcile(): void {
+    this.#saving.reconcile();
+  }
+
+  notices(): SyncNotice[] {
+    const facts = this.#context.options.people === true ? this.#people.ownerFacts() : null;
+    if (facts === null) return [];
+    return [...this.#takeOver(facts), ...(this.#isPanelShown ? [] : this.#aboutLinks(facts, this.#reminder(facts)))];
+  }
+
+  #panelStatus(): SyncStatus {
+    const { labels } = this.#context.texts;
+    const facts = blockingError(this.#context) === null ? this.#people.ownerFacts() : null;
+    if (facts === null) return { state: 'blocked', notices: [], labels };
+    const state = this.#saving.fresh() === null ? 'saved' : 'unsaved';
+    return { state, notices: this.#aboutLinks(facts, [this.#saving.standing()]), labels };
+  }
+
+  /** A personal link is never beside a link to share, so that its user cannot send the wrong one. */
+  #aboutLinks(facts: OwnerFacts, own: readonly SyncNotice[]): SyncNotice[] {
+    const fresh = this.#saving.fresh();
+    return fresh === null ? [...own, ...this.#invites.results(), ...this.#invites.offer(facts)] : [fresh];
+  }
+
+  #reminder({ owners }: OwnerFacts): SyncNotice[] {
+    const { group } = this.#context;
+    if (owners.length !== 1 || owners[0] !== group.me?.id) return [];
+    // Unlike the log, the state also tells after a snapshot.
+    const { initial } = group.control.replica().member.components.machine.definition;
+    this.#hasHeldSomething ||= differenceOf(group.state, initial) !== null;
+    return this.#hasHeldSomething ? this.#saving.reminder() : [];
+  }
+
+  #takeOver({ mayTakeOver }: OwnerFacts): SyncNotice[] {
+    const context = this.#context;
+    const { group, host, texts, options } = context;
+    const { cause, quorum } = group.status();
+    const blocksUpgrade =
+      Boolean(group.versions.pendingUpgrade?.owners) && options.upgrade !== false && host.isOwnSite();
+    const blocksSchedule = cause?.kind === 'due-waiting' && cause.reason === 'needs-owner';
+    if (!mayTakeOver || !quorum.reached || !(blocksUpgrade || blocksSchedule)) return [];
+    const action = context.action(texts.takeOver, () => group.users.takeOver());
+    return [{ id: 'take-over', kind: 'people', text: texts.ownersAbsent, actions: [action] }];
+  }
+}
