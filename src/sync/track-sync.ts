@@ -1,5 +1,6 @@
 /** The public functions that create a sync status: for an open group, and for a failure. */
 import { validator } from '../arguments.ts';
+import { RaftError } from '../errors.ts';
 import type { Group } from '../group/group.ts';
 import type { ReadableStore } from '../observable.ts';
 import type { SomeGroup, SomeOptions, Updates } from './context.ts';
@@ -7,7 +8,7 @@ import { createPageContext } from './create-context.ts';
 import { validateSyncOptions } from './options.ts';
 import { pageEnvironment } from './page-environment.ts';
 import { type StatusSource, StatusStore } from './status-store.ts';
-import { trackerOf } from './tracker.ts';
+import { linkPanelOf, trackerOf } from './tracker.ts';
 import type { SyncOptions, SyncPageOptions, SyncStatus, SyncTracker } from './types.ts';
 import { createUpdates } from './updates.ts';
 
@@ -26,6 +27,20 @@ export function trackSync<State, Command, Result, Value>(
   validator('an open group', (given) => 'owner' in (given as SomeGroup).control)(group, 'group');
   const environment = pageEnvironment(group.control.clock);
   return trackerOf(group as unknown as SomeGroup, options as SomeOptions, environment) as SyncTracker<Command, Result>;
+}
+
+/**
+ * Returns the notices with which any user creates, saves and replaces her personal link. Render them on a settings page
+ * with `showSyncStatus`. It tracks the group, uses the texts of `trackSync`, and returns the same store for each call.
+ * @throws RaftError INVALID_ARGUMENT; NOT_SUPPORTED if the machine does not define `may`
+ */
+export function personalLinkStatus<State, Command, Result, Value>(
+  group: Group<State, Command, Result, Value>,
+): ReadableStore<SyncStatus> {
+  trackSync(group);
+  const panel = linkPanelOf(group as unknown as SomeGroup, pageEnvironment(group.control.clock));
+  if (panel === null) throw new RaftError('NOT_SUPPORTED', 'personal links need roles: define `may` in the machine');
+  return panel;
 }
 
 /**

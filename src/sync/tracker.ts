@@ -2,6 +2,7 @@
 import { invalid, validator } from '../arguments.ts';
 import type { RaftError } from '../errors.ts';
 import { warnOnce } from '../group/ignored-options.ts';
+import { peopleOf } from '../group/personal-links.ts';
 import { createChanges } from './changes.ts';
 import { ClockWatch } from './clock-watch.ts';
 import type { Changes, Drafts, SomeGroup, SomeOptions, SyncContext, Updates } from './context.ts';
@@ -12,6 +13,8 @@ import { FormDrafts } from './form-drafts.ts';
 import { blockingError } from './kept-rows.ts';
 import { LostWork } from './lost-work.ts';
 import { mergeOptions, validateSyncOptions } from './options.ts';
+import { PeopleNotices } from './people/people-notices.ts';
+import { UnusedLink } from './people/unused-link.ts';
 import { SizeWatch } from './size-watch.ts';
 import { type StatusSource, StatusStore } from './status-store.ts';
 import type { UnsavedCounts } from './texts.ts';
@@ -37,11 +40,17 @@ export function formsOf(group: SomeGroup, environment: SyncEnvironment): FormDra
   return configured(group, {}, environment).forms;
 }
 
+/** Returns null for a group without roles. */
+export function linkPanelOf(group: SomeGroup, environment: SyncEnvironment): StatusStore | null {
+  return configured(group, {}, environment).startPeople()?.panel ?? null;
+}
+
 function configured(group: SomeGroup, options: SomeOptions, environment: SyncEnvironment): Tracker {
   const known = trackers.get(group);
   known?.configure(options);
   const tracker = known ?? new Tracker(group, validateSyncOptions(options), environment);
   trackers.set(group, tracker);
+  if (options.people === true) tracker.startPeople();
   return tracker;
 }
 
@@ -68,11 +77,18 @@ class Tracker implements StatusSource {
   readonly #lost: LostWork;
   readonly #size: SizeWatch;
   readonly #clock: ClockWatch;
+  readonly #unusedLink: UnusedLink;
+  #people: PeopleNotices | null = null;
   #options: SomeOptions;
 
   constructor(group: SomeGroup, options: SomeOptions, environment: SyncEnvironment) {
     this.#options = options;
-    const { getSnapshot, subscribe, changed } = new StatusStore(this, environment.clock);
+    const store = new StatusStore(this, environment.clock);
+    const { getSnapshot, subscribe } = store;
+    const changed = (): void => {
+      store.changed();
+      this.#people?.panel.changed();
+    };
     const context = createContext(group, () => this.#options, environment, changed);
     this.#context = context;
     this.#changes = createChanges(withOwnSignal(context), () => this.forms);
@@ -83,6 +99,8 @@ class Tracker implements StatusSource {
     this.#lost = new LostWork(withOwnSignal(context), this.#changes);
     this.#size = new SizeWatch(withOwnSignal(context));
     this.#clock = new ClockWatch(withOwnSignal(context));
+    const work = { changes: this.#changes, updates: this.#updates, unsaved: () => this.#unsaved() };
+    this.#unusedLink = new UnusedLink(context, work);
     this.api = {
       getSnapshot,
       subscribe,
@@ -109,6 +127,11 @@ class Tracker implements StatusSource {
     if (this.#options !== earlier) this.#context.changed();
   }
 
+  startPeople(): PeopleNotices | null {
+    const people = peopleOf(this.#context.group);
+    return (this.#people ??= people && new PeopleNotices(withOwnSignal(this.#context), people));
+  }
+
   revision(): unknown {
     return this.#context.group.status();
   }
@@ -118,11 +141,14 @@ class Tracker implements StatusSource {
     if (error === null) {
       const parts = [this.#changes, this.#drafts, this.forms, this.#upgrading, this.#lost, this.#size, this.#clock];
       for (const part of parts) part.reconcile();
+      this.#people?.reconcile();
     }
     this.#updates.watch(hasSubscriber, error && { error });
   }
 
   compute(): SyncStatus {
+    const switching = this.#unusedLink.status();
+    if (switching !== null) return switching;
     const error = blockingError(this.#context);
     if (error !== null) return this.#blockedBy(error);
     const { state, text } = this.#summary();
@@ -136,9 +162,10 @@ class Tracker implements StatusSource {
       this.#changes,
       this.#drafts,
       this.forms,
+      this.#unusedLink,
     ];
     // `concat` copies a long list as a block, which `flatMap` does not.
-    const notices = [line].concat(...parts.map((part) => part.notices()));
+    const notices = [line].concat(...parts.map((part) => part.notices()), this.#people?.notices() ?? []);
     return { state, notices, labels: this.#context.texts.labels };
   }
 

@@ -1,5 +1,7 @@
 /** Says what keeps a group from working normally, and which steps this user can take against it. */
+import { peopleOf } from '../group/personal-links.ts';
 import type { GroupStatus } from '../group/status.ts';
+import { hostOf } from '../ids.ts';
 import type { SomeGroup, SyncContext, Updates } from './context.ts';
 import type { SyncQuestion } from './texts.ts';
 import type { NoticeAction } from './types.ts';
@@ -24,6 +26,18 @@ function recoveryQuestion({ group, texts }: SyncContext): SyncQuestion | null {
   }
   const awaitsSuccessor = cause?.kind === 'electing' && group.control.replica().member.isLeaderHalted;
   return awaitsSuccessor || cause?.kind === 'stale-data' ? texts.recover(null) : null;
+}
+
+/** Whether only an owner's browser could recover the group, and none is connected or could return by a link. */
+function dependsOnAbsentOwner(context: SyncContext): boolean {
+  const { group, host, options } = context;
+  const people = options.people === true ? peopleOf(group) : null;
+  if (people === null || recoveryQuestion(context) === null || host.mayRecover()) return false;
+  const { server, link } = group.status();
+  const owners = people.ownerFacts()?.owners;
+  if (owners === undefined || server !== undefined) return false;
+  const available = new Set([...link.connected.map(hostOf), ...people.links.list.map(({ device }) => device)]);
+  return !group.users.list.some(({ id, devices }) => owners.includes(id) && devices.some((one) => available.has(one)));
 }
 
 /** Returns the sentences for `SyncTexts.status`. */
@@ -65,11 +79,12 @@ export function waysOut(context: SyncContext, updates: Updates): NoticeAction[] 
   if (question !== null && host.mayRecover()) {
     actions.push(context.action(question, () => group.recover({ acceptDataLoss: true }).then(reopen), 'danger'));
   }
-  if (group.serverLoss === 'deleted' && context.options.copy) {
+  if (context.options.copy) {
     const copy = async (): Promise<void> => {
       await context.options.copy?.(context.state());
     };
-    actions.push(context.action(texts.copy, copy, 'primary'));
+    if (group.serverLoss === 'deleted') actions.push(context.action(texts.copy, copy, 'primary'));
+    else if (dependsOnAbsentOwner(context)) actions.push(context.action(texts.copyWithoutOwner, copy));
   }
   return actions;
 }
