@@ -1,6 +1,7 @@
 /** Members of a virtual cluster that lose their browsers and follow links, with and without a hosting server. */
-import { describe, expect, test } from 'vitest';
-import { defineMachine } from '../../../src/index.ts';
+import { describe, expect, test, vi } from 'vitest';
+import { personalLinks } from '../../../src/group/personal-links.ts';
+import { defineMachine } from '../../../src/machine/reducer.ts';
 import { openCluster } from '../../../toolkit/testing/index.ts';
 
 const machine = defineMachine({
@@ -53,7 +54,38 @@ test('all tabs of a lost browser close, and return as one new user', async () =>
   expect(a.group.me).toEqual(b.group.me);
 });
 
+test('a member recovers by a personal link only if the test confirms it', async () => {
+  const { cluster, a, b, c } = await openClub({});
+  const { link } = await cluster.wait(personalLinks(a.group).create());
+  await a.propose('before');
+  await cluster.untilConverged();
+  await c.crash();
+  await a.loseBrowser();
+  cluster.timeoutMs = 30_000;
+  await expect(a.join(link)).rejects.toThrow('timed out');
+  expect([a.isOpen, b.group.status().quorum.reached]).toEqual([false, false]);
+  await a.join(link, { confirmLink: () => true });
+  expect(await a.read()).toEqual(['before']);
+});
+
 describe.each([false, true])('with hosted: %s', (hosted) => {
+  test('the owner returns by her personal link, once her new browser is online', async () => {
+    const { cluster, a } = await openClub({ hosted });
+    const id = a.group.me?.id;
+    const { link } = await cluster.wait(personalLinks(a.group).create());
+    await a.loseBrowser();
+    const outage = await cluster.isolate(a);
+    const confirmLink = vi.fn(() => true);
+    const joined = a.join(link, { confirmLink });
+    await cluster.advance(5000);
+    expect(confirmLink).not.toHaveBeenCalled();
+    await outage.undo();
+    await joined;
+    await a.reload();
+    await a.propose('back');
+    expect(a.group.me).toMatchObject({ id, role: 'owner' });
+  });
+
   test('a member keeps the role of its link after a reload', async () => {
     const { cluster, a, c } = await openClub({ hosted });
     const link = await cluster.wait(a.group.invites.create({ role: 'reader' }));

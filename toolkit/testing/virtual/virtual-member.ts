@@ -401,7 +401,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
 
   /**
    * Simulates a lost phone: all tabs of the browser crash, and its storage and identity are gone. The member stays
-   * closed. `join` brings it back by a link, and `reopen` as a new user.
+   * closed. `join` brings it back by a link, and `reopen` as a new user, or with its account.
    */
   loseBrowser(): Promise<void> {
     return this.#init.loseBrowser();
