@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { type Credentials, deriveCredentials, fullAccess } from '../../../src/identity/derived-keys.ts';
 import { decodeInvite, encodeInvite } from '../../../src/identity/invite.ts';
+import { personalIdentity } from '../../../src/identity/personal-key.ts';
 import { newInviteKey } from '../../../src/features/access-control/keys/invite-key.ts';
 import { messageCounter, SignalingSeal } from '../../../src/identity/signaling-seal.ts';
 import { wireMinor } from '../../../src/transport/wire-minors.ts';
@@ -102,6 +103,10 @@ describe('the example secret of wire-format.md', () => {
     expect(decodeInvite(vectors.get('full invite') ?? '')).toEqual({ group, access, signaling });
     const key = newInviteKey((length) => new Uint8Array(length).fill(7));
     expect(encodeInvite({ group, access, signaling, key })).toBe(vectors.get('invite with a key'));
+    const personal = { group, access, signaling, personalKey: key };
+    expect(encodeInvite(personal)).toBe(vectors.get('personal link'));
+    expect(decodeInvite(vectors.get('personal link') ?? '')).toEqual({ ...personal, hasLimitedUses: true });
+    expect((await personalIdentity(group, key)).host).toBe(vectors.get('personal device'));
     expect(topic).toBe(vectors.get('topic'));
   });
 
