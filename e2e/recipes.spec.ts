@@ -16,7 +16,7 @@ import { startNostrRelay } from './nostr-relay.ts';
 import { PokerTeam } from './planning-poker.ts';
 import { playQuiz } from './quiz.ts';
 
-const recipes = ['game', 'seats', 'one-tab', 'indexeddb', 'undo', 'text', 'react', 'svelte', 'vue'];
+const recipes = ['game', 'one-tab', 'indexeddb', 'undo', 'text', 'react', 'svelte', 'vue'];
 
 /** The examples of custom adapters, which have tests of their own. */
 const adapters = ['encrypted-storage', 'custom-transport', 'trystero'];
@@ -121,18 +121,6 @@ const scenes: Readonly<Record<string, (page: Page, other: Page) => Promise<void>
     await button(other, 'New round').click();
     await expect(page.getByRole('status')).toHaveText('Choose a move.');
   },
-  seats: async (page, other) => {
-    await button(page, 'A1').click();
-    await expect(button(other, 'A1')).toHaveText('A1: taken');
-    await button(other, 'A1').click();
-    await expect(other.getByRole('status')).not.toBeEmpty();
-    await button(other, 'A2').click();
-    await expect(button(other, 'A2')).toHaveText('A2: mine');
-    await button(page, 'A2').click(); // The owner frees it.
-    await expect(button(other, 'A2')).toHaveText('A2');
-    await button(page, 'Remove').click();
-    await expect(button(page, 'Remove')).toHaveCount(0);
-  },
   'one-tab': async (page, other) => {
     const job = (tab: Page) => tab.getByText(/asks it/);
     await expect(other.locator('output')).toHaveText(/\d/);
@@ -216,8 +204,8 @@ for (const recipe of recipes) {
     signaling,
   }) => {
     const server = await start(recipe, signaling.url);
-    // These recipes treat each browser as one user, so the second user needs another browser.
-    const friend = ['game', 'seats'].includes(recipe) ? await openBrowser(profile) : null;
+    // The game treats each browser as one user, so the second user needs another browser.
+    const friend = recipe === 'game' ? await openBrowser(profile) : null;
     try {
       await server.listen();
       const page = await browserContext.newPage();
@@ -228,9 +216,7 @@ for (const recipe of recipes) {
       if (!isRoom) await expect(page).toHaveURL(/#flotilla=/);
       await other.goto(page.url());
       await scenes[recipe]?.(page, other);
-      // The seats page keeps its heading, and its second user has been removed.
-      if (recipe === 'seats') await expect(other.getByRole('button')).toHaveCount(0);
-      else await expectNoDataAfterSignOut(other);
+      await expectNoDataAfterSignOut(other);
     } finally {
       await friend?.close();
       await server.close();
@@ -391,7 +377,7 @@ test('the examples with invites show that nobody is online, and that a link is t
   signaling,
 }) => {
   let invite = '';
-  for (const recipe of ['undo', 'game', 'seats', 'planning-poker', 'shopping-list', 'react', 'svelte', 'vue']) {
+  for (const recipe of ['undo', 'game', 'planning-poker', 'shopping-list', 'react', 'svelte', 'vue']) {
     await test.step(recipe, async () => {
       const server = await start(recipe, signaling.url);
       const page = await browserContext.newPage();

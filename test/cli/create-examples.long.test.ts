@@ -21,7 +21,7 @@ interface Manifest {
 }
 
 const packed = await packLibrary(findLibrary());
-const hostable = ['board', 'signaling-worker'];
+const hostable = ['board', 'seats', 'signaling-worker'];
 const matches = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, part = '']) => part);
 
 test.each([false, true])('the starter tells coding assistants where the manual is (hosted: %s)', (hosted) => {
