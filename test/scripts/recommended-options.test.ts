@@ -65,7 +65,7 @@ test('the table states a benefit and a price for each option', () => {
   expect(rows.filter(({ benefit, price }) => !benefit || !price)).toEqual([]);
 });
 
-describe.each(['templates/shared', 'examples/board'])('%s', (folder) => {
+describe.each(['templates/shared', 'examples/board', 'examples/seats'])('%s', (folder) => {
   const nodes = parseProject(folder);
 
   test.each(rows)('sets $setting in $place', ({ setting, place }) => {

@@ -1,0 +1,4 @@
+import { captureInvite } from 'flotilla';
+
+// Moves the secret of a link from the address into storage.
+captureInvite();
