@@ -1,0 +1,78 @@
+/** What lets a user outlive her browser: her personal link, and her other browsers. Each is one of her devices. */
+import { type HostId, personalLinks, personalLinkStatus, showSyncStatus } from 'flotilla';
+import { useConnection, useUsers } from 'flotilla/react';
+import { useCallback, useState } from 'react';
+import { useGroup } from './group.ts';
+import { LinkField } from './LinkField.tsx';
+import { useAction } from './use-action.tsx';
+
+export function Devices() {
+  const group = useGroup();
+  // Flotilla's panel creates and replaces the link, and helps its user to save it.
+  const showLink = useCallback(
+    (element: HTMLDivElement) => showSyncStatus(personalLinkStatus(group), element),
+    [group],
+  );
+
+  return (
+    <>
+      <div ref={showLink} />
+      <DeviceList />
+    </>
+  );
+}
+
+function DeviceList() {
+  const group = useGroup();
+  const { me, users } = useUsers();
+  const links = useConnection(() => personalLinks(group).list);
+  const [invite, setInvite] = useState('');
+  const { run, isBusy, failure } = useAction();
+  const devices = users.find(({ id }) => id === me?.id)?.devices ?? [];
+
+  function describe(device: HostId) {
+    const link = links.find((entry) => entry.device === device);
+    if (link)
+      return ['Personal link', link.isReplicated ? 'Ready to use' : 'Works once another member has been online'];
+    return [device === me?.device ? 'This browser' : 'Another browser', `ID ${device.slice(0, 6)}`];
+  }
+
+  async function remove(device: HostId) {
+    if (!confirm("Remove this device? The event's share links end too, and an owner must send new ones.")) return;
+    await group.users.removeDevice(device);
+    setInvite('');
+  }
+
+  return (
+    <section className="card">
+      <h2>My devices</h2>
+      <ul>
+        {devices.map((device) => {
+          const [name, detail] = describe(device);
+          return (
+            <li key={device}>
+              <span>
+                <b>{name}</b> <small>{detail}</small>
+              </span>
+              {device !== me?.device && (
+                <button disabled={isBusy} onClick={() => run(() => remove(device))}>
+                  Remove
+                </button>
+              )}
+            </li>
+          );
+        })}
+      </ul>
+      <button disabled={isBusy} onClick={() => run(() => group.users.linkDevice().then(setInvite))}>
+        Add a device
+      </button>
+      {invite && (
+        <>
+          <LinkField label="Device link" invite={invite} />
+          <p>Scan this within ten minutes, and keep this page open. It works once. Do not send it by mail or chat.</p>
+        </>
+      )}
+      {failure}
+    </section>
+  );
+}
