@@ -1,0 +1,60 @@
+/** Opens the event of the route, with any link that the user has followed. Shows the sync status above its pages. */
+import { openInApp } from 'flotilla';
+import { useOpenGroup, useSyncStatus } from 'flotilla/react';
+import { useEffect, useState } from 'react';
+import { NavLink, Outlet, useNavigate, useParams } from 'react-router';
+import { createEvent, GroupProvider, options, syncOptions, useGroup, useReplicated } from './group.ts';
+import { NameForm, useMyName } from './NameForm.tsx';
+
+export function EventPage() {
+  const { id = '' } = useParams();
+  const navigate = useNavigate();
+  const opened = useOpenGroup(openInApp, { ...options, id }, id);
+  const { state, show } = useSyncStatus(opened, {
+    ...syncOptions,
+    copy: async (event) => navigate(await createEvent(event)),
+  });
+  // The pages stay mounted while the group is blocked or reopens, so that their forms keep their input.
+  const [group, setGroup] = useState(opened.status === 'open' ? opened.group : undefined);
+  if (opened.status === 'open' && opened.group !== group) setGroup(opened.group);
+
+  return (
+    <main>
+      <div ref={show} />
+      {group?.id === id && (
+        <GroupProvider key={id} group={group}>
+          <div hidden={state === 'blocked'}>
+            <Pages />
+          </div>
+        </GroupProvider>
+      )}
+    </main>
+  );
+}
+
+function Pages() {
+  const group = useGroup();
+  const title = useReplicated(({ title }) => title, { optimistic: true });
+  const name = useMyName();
+
+  // The list of events shows this title without opening the group.
+  useEffect(() => void group.rename(title).catch(console.warn), [group, title]);
+
+  return (
+    <>
+      <title>{title}</title>
+      <h1>{title}</h1>
+      <nav>
+        <NavLink to="." end>
+          Seats
+        </NavLink>
+        <NavLink to="members">Members</NavLink>
+        <NavLink to="share">Share</NavLink>
+        <NavLink to="devices">Devices</NavLink>
+      </nav>
+      {name === '' && <NameForm />}
+      {/* If this browser becomes another user, the pages forget the links that they show. */}
+      <Outlet key={group.me?.id} />
+    </>
+  );
+}

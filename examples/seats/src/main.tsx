@@ -1,0 +1,42 @@
+import './capture.ts'; // first, before the router reads the address
+import { explainFailure, showSyncStatus } from 'flotilla';
+import { StrictMode } from 'react';
+import { createRoot } from 'react-dom/client';
+import { BrowserRouter, Link, Navigate, Route, Routes } from 'react-router';
+import { Devices } from './Devices.tsx';
+import { EventPage } from './EventPage.tsx';
+import { syncOptions } from './group.ts';
+import { Members } from './Members.tsx';
+import { MyEvents } from './MyEvents.tsx';
+import { Seats } from './Seats.tsx';
+import { Share } from './Share.tsx';
+import './style.css';
+
+/** Tells the user that the view has failed, and waits for the next deployment. */
+function showFailure(error: unknown) {
+  console.error(error);
+  const element = document.querySelector('#failure')!;
+  if (!element.hasChildNodes()) showSyncStatus(explainFailure(error, syncOptions), element);
+  import.meta.hot?.on('vite:afterUpdate', () => location.reload()); // in development, the next edit may fix it
+}
+
+createRoot(document.querySelector('#root')!, { onUncaughtError: showFailure }).render(
+  <StrictMode>
+    <BrowserRouter>
+      <header>
+        <img src="/icon.svg" alt="" width="36" height="36" />
+        <Link to="/">My events</Link>
+      </header>
+      <Routes>
+        <Route path="/" element={<MyEvents />} />
+        <Route path="/events/:id" element={<EventPage />}>
+          <Route index element={<Seats />} />
+          <Route path="members" element={<Members />} />
+          <Route path="share" element={<Share />} />
+          <Route path="devices" element={<Devices />} />
+        </Route>
+        <Route path="*" element={<Navigate to="/" replace />} />
+      </Routes>
+    </BrowserRouter>
+  </StrictMode>,
+);
