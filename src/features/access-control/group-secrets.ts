@@ -204,9 +204,14 @@ export class GroupSecrets {
     for (const old of this.#inOrder().early.slice(0, -maxEarly)) this.#known.delete(old);
   }
 
-  #save(): Promise<void> {
+  /** The secrets that we hold, oldest first. */
+  get all(): readonly GroupSecret[] {
     const { named, early } = this.#inOrder();
-    return this.#init.save([...named, ...early].flatMap((name) => this.#known.get(name) ?? []));
+    return [...named, ...early].flatMap((name) => this.#known.get(name) ?? []);
+  }
+
+  #save(): Promise<void> {
+    return this.#init.save(this.all);
   }
 
   /**

@@ -18,6 +18,7 @@ import { encodeLogCommand, encodePayload, sessionId, signedMarker } from '../../
 import type { CommittedState } from '../../../storage/cross-tab-database.ts';
 import { newMemberId } from '../../../storage/new-member.ts';
 import { withAllCommitted } from '../../../storage/restore-backup.ts';
+import type { GroupSecrets } from '../group-secrets.ts';
 import { newLinkRecoveryId } from '../link-recovery-id.ts';
 import { tableAtLogEndOf } from '../member/access-policy.ts';
 import type { ReplicaView } from '../replica-view.ts';
@@ -41,6 +42,8 @@ export type PlanEnrolment = (
 export interface VisitRecoveryInit {
   readonly context: FeatureContext;
   readonly replica: ReplicaView;
+  /** By these, the members that are no newer than the source recognize the recovered browser (P13). */
+  readonly secrets: Pick<GroupSecrets, 'all'>;
   readonly generations: VisitGenerations;
   readonly visit: Pick<Visit, 'device' | 'storeRecovered'>;
   readonly plan: PlanEnrolment;
@@ -125,7 +128,7 @@ async function tableAtEnd(replica: ReplicaView, state: PersistentState): Promise
 }
 
 async function recover(init: VisitRecoveryInit, { generation: before, log, table }: Basis): Promise<void> {
-  const { context, visit, plan } = init;
+  const { context, visit, plan, secrets } = init;
   const { platform, record } = context;
   const { state, read } = log;
   const random = randomOf(platform);
@@ -135,14 +138,13 @@ async function recover(init: VisitRecoveryInit, { generation: before, log, table
   const generation = await signGeneration(signer, record.group, before, recovery);
   const { key, operations } = await plan(table);
   const entries = [...state.entries, ...(await signedEntries(init, signer, recovery, operations))];
-  // The visit's record has collected the group's secrets, by which the source's peers recognize this browser (P13).
-  const { group, access, signaling, machine, keys = noKeys } = (await platform.database.group(record.group)) ?? record;
+  const { group, access, signaling, machine } = (await platform.database.group(record.group)) ?? record;
   const member = newMemberId(visit.device, random);
   const configuration = { ...bootstrapConfiguration([member]), banned: configurationIn(state).banned };
   const hardState = { ...state.hardState, term: Math.max(term, state.hardState.term) };
   if (!needsRecovery(init)) throw outdated();
   await visit.storeRecovered(
-    { group, access, signaling, machine, generation, member, keys: { ...noKeys, secrets: keys.secrets, cameBy: key } },
+    { group, access, signaling, machine, generation, member, keys: { ...noKeys, secrets: secrets.all, cameBy: key } },
     { state: withAllCommitted({ ...state, hardState, entries }, configuration), read },
   );
 }

@@ -79,7 +79,7 @@ async function visitOnce(init: VisitRequest, questions: LinkQuestions, findParts
     const parts = context && findParts(context);
     if (!context || !parts) throw group.control.replica().member.stopped ?? closedError();
     host.opener.checkReach(request, context.record.signaling);
-    // The record collects the group's secrets, with which a recovered browser proves itself to the others (P13).
+    // A secondary tab stores no record, but its features expect one.
     await platform.database.addGroup(context.record);
     const stopReporting = reportWaiting(context, call);
     await new Visitor({ context, ...parts, browser: new VisitingBrowser(init), questions })

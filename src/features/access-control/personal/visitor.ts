@@ -28,7 +28,7 @@ const recheckMs = 1000;
 const maxBlockedRounds = 10;
 
 /** The parts of a visit's features. */
-export type VisitParts = Pick<VisitRecoveryInit, 'replica' | 'generations'>;
+export type VisitParts = Pick<VisitRecoveryInit, 'replica' | 'secrets' | 'generations'>;
 
 interface VisitorInit extends VisitParts {
   readonly context: FeatureContext;
@@ -149,10 +149,10 @@ export class Visitor {
   }
 
   async #recover(user: Question['user']): Promise<Progress> {
-    const { context, replica, generations, browser, questions } = this.#init;
+    const { replica, browser, questions } = this.#init;
     const canRead = (): boolean => replica.canRead;
     try {
-      const offer = await prepareRecovery({ context, replica, generations, visit: browser, plan: this.#plan });
+      const offer = await prepareRecovery({ ...this.#init, visit: browser, plan: this.#plan });
       if (offer !== null) {
         const { source, paragraphs, label } = offer;
         const question = { kind: 'recover', user, source, paragraphs, label } as const;
