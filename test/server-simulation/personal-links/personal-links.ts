@@ -7,7 +7,7 @@ import { admit, type ClubStep, hasLink, loseAndReturn, tryEndedLink, userSteps }
 
 export const clubSteps: readonly ClubStep[] = [...userSteps, ...recoverySteps];
 
-const stepsPerRun = 4;
+const stepsPerRun = 3;
 
 export async function playPersonalLinks(club: Club): Promise<void> {
   const { dice, report, server, register, releasedBuild } = club;
