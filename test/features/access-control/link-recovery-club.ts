@@ -1,0 +1,148 @@
+/** A group whose only owner, Ann, is its only voter and has a personal link. Runs in virtual time. */
+import { expect } from 'vitest';
+import { type LinkQuestion, personalLinks } from '../../../src/group/personal-links.ts';
+import type { Host } from '../../../src/host/host.ts';
+import { makeIdentity } from '../../../src/identity/host-keys.ts';
+import type { PersonId } from '../../../src/ids.ts';
+import { MemoryDatabase } from '../../../src/storage/memory.ts';
+import { TestBrowser } from '../../host/browser.ts';
+import { signalingUrl, Tabs } from '../../host/tabs.ts';
+import { builds } from '../../released/virtual-hosts.ts';
+import { sayings, type Sayings } from './browsers.ts';
+
+export type Platform = 'browser' | 'process' | '0.9.0';
+
+/** A browser that reopens its group after a recovery, as an application does. */
+export class Device {
+  readonly conflicts: string[] = [];
+  readonly questions: LinkQuestion[] = [];
+  readonly database: MemoryDatabase;
+  /** Answers the question whether to recover. */
+  answer: (question: LinkQuestion) => boolean | Promise<boolean> = () => true;
+  readonly #club: Club;
+  readonly #name: string;
+  platform: Platform;
+  #browser: TestBrowser;
+  #host: Host | null = null;
+  #group: Sayings | null = null;
+
+  constructor(club: Club, name: string, platform: Platform, database: MemoryDatabase) {
+    this.#club = club;
+    this.#name = name;
+    this.platform = platform;
+    this.database = database;
+    this.#browser = new TestBrowser(club, club.databases.push(database));
+  }
+
+  get group(): Sayings {
+    return this.#group ?? expect.fail(`${this.#name} has not opened the group`);
+  }
+
+  get user(): PersonId {
+    return this.group.me?.id ?? expect.fail(`${this.#name} is no user`);
+  }
+
+  get texts(): readonly string[] {
+    return this.#group?.state.map(({ text }) => text) ?? [];
+  }
+
+  #openHost(): Host {
+    const { database } = this;
+    const { clock, network } = this.#club;
+    if (this.platform === 'browser') return this.#browser.openOn(database);
+    if (this.platform === 'process') return this.#club.hostOn(database, database.host, {});
+    const { Host: ReleasedHost, features, wireMinor } = builds['0f70c17e'];
+    network.setOwner(database.host, database);
+    return new ReleasedHost({
+      database,
+      clock,
+      features,
+      connector: network.connector(database.host, wireMinor),
+      fillRandom: (bytes) => bytes.set(crypto.getRandomValues(new Uint8Array(bytes.length))),
+      idle: () => undefined,
+      release: () => undefined,
+    });
+  }
+
+  /** Starts to open a link. Without one, opens the stored group, or creates one. */
+  async start(link?: string): Promise<void> {
+    const host = (this.#host ??= this.#openHost());
+    const confirmLink = (question: LinkQuestion): boolean | Promise<boolean> => {
+      if (question.kind === 'enrol') return true;
+      this.questions.push(question);
+      return this.answer(question);
+    };
+    const options = { autopilot: false, snapshots: { trailingEntries: 0 }, confirmLink };
+    const stored = this.#group && (await this.database.group(this.#group.id));
+    if (link !== undefined) this.#group = await host.join(sayings, link, options);
+    else if (stored === null) this.#group = await host.create(sayings, signalingUrl, options);
+    else this.#group = await host.open(sayings, stored, options);
+    this.group.presence.set({ name: this.#name });
+    this.group.on('conflict', ({ code }) => void this.conflicts.push(code));
+    this.group.on('stopped', ({ code }) => {
+      if (code === 'RECOVERED') this.#club.clock.after(200, () => void this.start());
+    });
+  }
+
+  open(link?: string): Promise<void> {
+    return this.#club.outcome(this.start(link), 20);
+  }
+
+  close(): void {
+    this.#host?.close();
+    this.#host = null;
+  }
+
+  /** Also frees the locks of calls that never end. */
+  crash(): void {
+    this.close();
+    this.#browser = new TestBrowser(this.#club, this.#club.databases.push(this.database));
+  }
+
+  say(text: string): Promise<number> {
+    return this.#club.outcome(this.group.propose(text));
+  }
+
+  sees(text: string): Promise<void> {
+    return this.#club.until(() => this.texts.includes(text), `${this.#name} to see "${text}"`, 20);
+  }
+
+  createLink(): ReturnType<ReturnType<typeof personalLinks>['create']> {
+    return this.#club.outcome(personalLinks(this.group).create());
+  }
+}
+
+export class Club extends Tabs {
+  async device(name: string, platform: Platform = 'browser'): Promise<Device> {
+    return new Device(this, name, platform, new MemoryDatabase(await makeIdentity()));
+  }
+
+  /** Lets the devices catch up, and closes them. */
+  async leave(...devices: readonly Device[]): Promise<void> {
+    await this.pass(3000);
+    for (const device of devices) device.close();
+    await this.pass(100);
+  }
+}
+
+export interface Scene extends Readonly<Record<'ann' | 'ben' | 'di' | 'phone', Device>> {
+  readonly club: Club;
+  readonly link: string;
+}
+
+/** Ben and Di are editors on `platform`. Ann's phone has not opened anything yet. */
+export async function openClub(platform: Platform = 'browser'): Promise<Scene> {
+  const club = new Club();
+  const ann = await club.device('Ann');
+  const ben = await club.device('Ben', platform);
+  const di = await club.device('Di', platform);
+  await ann.open();
+  await ann.say('first');
+  for (const editor of [ben, di]) {
+    await editor.open(ann.group.invite);
+    await editor.sees('first');
+  }
+  const { link } = await ann.createLink();
+  await club.pass(3000);
+  return { club, ann, ben, di, link, phone: await club.device('Ann') };
+}
