@@ -206,6 +206,8 @@ class Tracker implements StatusSource {
   }
 
   #submit(command: unknown, options: SubmitOptions | undefined): Submitted<unknown> {
+    const error = this.#unusedLink.refusal();
+    if (error !== null) return { error };
     const { stored: _internal, ...submitted } = this.#changes.send(command, options);
     this.#context.environment.fields.submitted(submitted.error === undefined, command);
     this.#context.changed();
