@@ -85,7 +85,7 @@ export interface UserSwitch extends SwitchTerms {
 export interface OwnerFacts {
   /** The owners other than servers. */
   readonly owners: readonly PersonId[];
-  /** Whether `users.takeOver` would make this user an owner now. */
+  /** Whether this user may call `users.takeOver`, judging by the group time or by this device's date. */
   readonly mayTakeOver: boolean;
 }
 

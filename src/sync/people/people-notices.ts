@@ -1,4 +1,5 @@
 /** Decides which notices about links and owners a user sees, in the sync status and in `personalLinkStatus`. */
+import { RaftError } from '../../errors.ts';
 import type { OwnerFacts, People } from '../../group/personal-links.ts';
 import { differenceOf } from '../../machine/plain-difference.ts';
 import type { Part, SyncContext } from '../context.ts';
@@ -79,7 +80,9 @@ export class PeopleNotices implements Part {
       Boolean(group.versions.pendingUpgrade?.owners) && options.upgrade !== false && host.isOwnSite();
     const blocksSchedule = cause?.kind === 'due-waiting' && cause.reason === 'needs-owner';
     if (!mayTakeOver || !quorum.reached || !(blocksUpgrade || blocksSchedule)) return [];
-    const action = context.action(texts.takeOver, () => group.users.takeOver());
+    const explain = (error: unknown): string =>
+      error instanceof RaftError && error.code === 'NOT_ALLOWED' ? texts.takeOverUnconfirmed : texts.error(error);
+    const action = context.action(texts.takeOver, () => group.users.takeOver().catch(explain));
     return [{ id: 'take-over', kind: 'people', text: texts.ownersAbsent, actions: [action] }];
   }
 }

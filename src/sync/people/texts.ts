@@ -72,6 +72,8 @@ export interface PeopleTexts {
   readonly ownersAbsent: string;
   /** Becoming an owner then. */
   readonly takeOver: Question;
+  /** The group has refused the takeover, because no second clock confirms the 30 days. */
+  readonly takeOverUnconfirmed: string;
   /** Copying a group that waits for an owner who has no personal link. */
   readonly copyWithoutOwner: Question;
 }
@@ -80,11 +82,11 @@ const memberCalled = (name: string): string => name || 'another member';
 
 function switchQuestion(noun: string, terms: Parameters<PeopleTexts['switchUser']>[0]): Question {
   const { name, ownName, remains, needsNewLink, discardsChanges } = terms;
-  const self = ownName || 'your present member';
+  const self = ownName || 'the member you are now';
   const endsInvites = `The invite links of this ${noun} stop working, and an owner must share new ones.`;
   const consequence = {
-    nothing: `This is your last device as ${self}. If you switch, ${self} leaves the ${noun} for good, and what you have added so far no longer counts as yours.`,
-    link: `This is your last device as ${self}. To be ${self} again, you will need your own personal link. ${endsInvites}`,
+    nothing: `This is your last device as ${self}. If you switch, ${ownName || 'that member'} leaves the ${noun} for good, and what you have added so far no longer counts as yours.`,
+    link: `This is your last device as ${self}. To switch back, you will need your own personal link. ${endsInvites}`,
     browser: `You stay ${self} on your other devices. ${endsInvites}`,
   }[remains];
   const newLink = 'The link that you opened stops working too. To finish, create a new one, and open it here.';
@@ -147,6 +149,8 @@ export function englishPeopleTexts(noun: string): PeopleTexts {
       `If you can reach an owner, ask them to open the ${noun} instead.`,
       'Make me an owner',
     ],
+    takeOverUnconfirmed:
+      "The 30 days could not be confirmed. Check this device's date, and try again while another member who can make changes is online.",
     copyWithoutOwner: [
       `Copy to a new ${noun}`,
       `If an owner can open this ${noun} once more, wait for that: nothing is lost then.`,

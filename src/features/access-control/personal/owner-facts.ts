@@ -10,7 +10,10 @@ export function ownerFacts({ replicas, platform }: FeatureContext): OwnerFacts |
   const me = table?.authorOf(platform.database.host);
   if (!table || !me || table.backend !== null) return null;
   const owners = table.users.filter(({ role }) => role === 'owner');
-  const silentMs = (member.nextTime ?? 0) - Math.max(...owners.map(({ seen }) => seen));
+  const byGroupTime = (member.nextTime ?? 0) - Math.max(...owners.map(({ seen }) => seen));
+  // The group time omits the days on which the group was closed. The leader adds them for a takeover: see `Calendar`.
+  const byDate = platform.clock.wallTime() - Math.max(...owners.map(({ lastSeen }) => lastSeen));
+  const silentMs = Math.max(byGroupTime, byDate);
   return {
     owners: owners.filter((owner) => !table.isServer(owner)).map(({ id }) => id),
     mayTakeOver: me.role !== 'owner' && table.rules.mayTakeOver({ role: me.role, silentMs }),
