@@ -1,0 +1,309 @@
+/** The option `people`: saving a personal link, switching users, and the ways out when owners are absent. */
+import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { deleteDrafts } from '../../src/browser/kept-text.ts';
+import { personalLinks } from '../../src/group/personal-links.ts';
+import { defineMachine } from '../../src/machine/reducer.ts';
+import type { SomeGroup } from '../../src/sync/context.ts';
+import { linkPanelOf } from '../../src/sync/tracker.ts';
+import type { SyncNotice, SyncOptions } from '../../src/sync/types.ts';
+import { openCluster } from '../../toolkit/testing/index.ts';
+import { trackSync } from '../../src/sync/track-sync.ts';
+import { fullTier, someOf } from '../cases.ts';
+import { SplitWorld, type User } from '../features/recovery/split-world.ts';
+import { collectWarnings } from '../warnings.ts';
+import { KeptDatabase } from './kept-database.ts';
+import { TrackedView } from './tracked-view.ts';
+import { VirtualPages } from './virtual-page.ts';
+
+const dayMs = 24 * 60 * 60 * 1000;
+const rules = {
+  name: 'courts',
+  initial: [] as string[],
+  may: 'editor' as const,
+  apply(state: string[], court: string, { author }: { readonly author: { readonly id: string } }) {
+    if (state.some((booking) => booking.startsWith(`${court} `))) throw new Error('taken');
+    return { state: [...state, `${court} ${author.id}`], result: 0 };
+  },
+};
+const machine = defineMachine(rules);
+
+const idOf = ({ group }: User): string => group.me?.id ?? expect.fail();
+const noticesOf = ({ sync }: TrackedView): SyncNotice[] =>
+  sync.getSnapshot().notices.filter(({ kind }) => kind === 'people');
+const questionOf = (view: TrackedView): string => JSON.stringify(noticesOf(view)[0]?.actions[0]?.confirm);
+
+async function club() {
+  const options = { outbox: true, confirmLink: () => true };
+  const world = new SplitWorld({ machine, options, Database: KeptDatabase });
+  const { tabs } = world;
+  async function join(name: string, link?: string): Promise<User> {
+    const user = await world.user(name);
+    user.link = link;
+    (await user.open()).presence.set({ name });
+    await tabs.pass(5000);
+    return user;
+  }
+  const track = (
+    { group }: Pick<User, 'group'>,
+    more: SyncOptions<string[], string, number> = {},
+    pages?: VirtualPages,
+  ) => new TrackedView(tabs, group, { people: true, ...more }, pages);
+  const linkOf = async ({ group }: User, kind: 'personal' | 'device'): Promise<string> =>
+    kind === 'device'
+      ? tabs.outcome(group.users.linkDevice())
+      : (await tabs.outcome(personalLinks(group).create())).link;
+  return { world, tabs, join, track, linkOf, ann: await join('Ann') };
+}
+
+beforeEach(() => void collectWarnings());
+
+describe('an only owner', () => {
+  test('is asked once the group holds something, until another member has her saved link', async () => {
+    const { tabs, join, track, ann } = await club();
+    const pages = new VirtualPages();
+    const view = track(ann, {}, pages);
+    await view.shows('All changes are saved');
+    expect(noticesOf(view)).toEqual([]);
+    await ann.write('one');
+    await view.shows('You are the only owner');
+    expect(view.state).toBe('saved');
+    await view.press('Create my link');
+    const link = noticesOf(view)[0]?.quote ?? expect.fail();
+    expect([...view.page.memory.reloadGuards].some((holds) => holds())).toBe(true);
+    await view.press('I have saved it');
+    await view.shows('only this browser knows');
+    expect(JSON.stringify([...pages.stored, view.sync.getSnapshot()])).not.toContain(link);
+
+    const phone = await join('Ann', link);
+    expect([idOf(phone), noticesOf(view)]).toEqual([idOf(ann), []]);
+    phone.leave();
+    await ann.open();
+    const reloaded = track(ann, {}, pages);
+    await tabs.pass(2000);
+    expect(noticesOf(reloaded)).toEqual([]);
+    deleteDrafts(reloaded.page, ann.group.id, 'signOut');
+    expect([...pages.stored]).toEqual([]);
+  });
+
+  test('can postpone for a week in all tabs, and is left alone once there is another owner', async () => {
+    const { tabs, join, track, ann } = await club();
+    const ben = await join('Ben');
+    await ben.write('one');
+    const pages = new VirtualPages();
+    const view = track(ann, {}, pages);
+    const tab = track({ group: await ann.openTab(1) }, {}, pages);
+    await tab.shows('Later');
+    await view.press('Later');
+    await tabs.pass(100);
+    expect([view, tab, track(ben)].flatMap(noticesOf)).toEqual([]);
+    const nextWeek = view.page.clock.wallTime() + 7 * dayMs;
+    vi.spyOn(view.page.clock, 'wallTime').mockReturnValue(nextWeek);
+    await ben.write('two');
+    await view.shows('You are the only owner');
+    await tabs.outcome(ann.group.users.setRole(idOf(ben), 'owner'));
+    expect(noticesOf(view)).toEqual([]);
+  });
+
+  test('replaces a link that a crash has kept her from saving, and then gets the new invites', fullTier, async () => {
+    const { join, track, ann } = await club();
+    await ann.write('one');
+    await track(ann).press('Create my link');
+    await ann.open();
+    const view = track(ann);
+    await view.shows('Do you still have');
+    await view.press('Replace my link');
+    expect(noticesOf(view)).toHaveLength(1);
+    await view.press('I have saved it');
+    const invite = noticesOf(view).find(({ text }) => text.includes('editor'))?.quote ?? expect.fail();
+    expect((await join('Ben', invite)).group.me?.role).toBe('editor');
+  });
+
+  test('is offered a link to share in the browser in which she has returned', fullTier, async () => {
+    const { join, track, linkOf, ann } = await club();
+    const view = track(await join('Ann', await linkOf(ann, 'personal')));
+    await view.press('Create a link to share');
+    expect((await join('Ben', noticesOf(view)[0]?.quote ?? expect.fail())).group.me?.role).toBe('editor');
+    await view.press('OK');
+    expect(noticesOf(view)).toEqual([]);
+  });
+});
+
+test(
+  'a member who replaces her link in the panel is told of the ended invites, and so is the owner',
+  fullTier,
+  async () => {
+    const { tabs, join, track, ann } = await club();
+    const ben = await join('Ben');
+    const panel = linkPanelOf(ben.group as SomeGroup, track(ben).page) ?? expect.fail();
+    for (const label of ['Create my link', 'I have saved it', 'Replace my link', 'I have saved it']) {
+      const action = panel.getSnapshot().notices[0]?.actions.find((one) => one.label === label) ?? expect.fail(label);
+      expect(await tabs.outcome(action.run())).toBeUndefined();
+    }
+    expect(panel.getSnapshot().notices[1]?.text).toContain('Ask an owner');
+    await track(ann).shows('Create a link to share');
+  },
+);
+
+describe("another user's link", () => {
+  const useAsBen = 'Use this browser as Ben';
+
+  async function opened(kind: 'personal' | 'device', more: SyncOptions<string[], string, number> = {}) {
+    const all = await club();
+    const ben = await all.join('Ben');
+    const cy = await all.join('Cy');
+    cy.link = await all.linkOf(ben, kind);
+    await cy.open();
+    const pages = new VirtualPages();
+    const view = all.track(cy, more, pages);
+    await view.shows('not used');
+    return { ...all, ben, cy, view, pages };
+  }
+
+  test('is only reported without the option', async () => {
+    const { view } = await opened('personal', { people: false });
+    expect(view.buttons).toEqual(['Dismiss']);
+    await view.press('Dismiss');
+    expect(noticesOf(view)).toEqual([]);
+  });
+
+  test.each(
+    someOf([
+      ['personal', 'primary'],
+      ['personal', 'secondary'],
+      ['device', 'primary'],
+      ['device', 'secondary'],
+    ] as const),
+  )('switches after saving her changes as hers: a %s link in the %s tab', async (kind, where) => {
+    const { tabs, track, ann, ben, cy, view, pages } = await opened(kind);
+    const before = idOf(cy);
+    const tab = track({ group: await cy.openTab(1) }, {}, pages);
+    await tab.shows(useAsBen);
+    expect(questionOf(view)).toContain('last device as Cy');
+    view.sync.submit('one');
+    tab.sync.submit('two');
+    const acting = where === 'primary' ? view : tab;
+    const switched = acting.press(useAsBen);
+    expect(acting.sync.submit('late').error?.code).toBe('CLOSED');
+    expect(await switched).toBeUndefined();
+    await tabs.pass(5000);
+    expect([acting.reopenings, view.state, tab.state]).toEqual([1, 'blocked', 'blocked']);
+    await cy.open();
+    await cy.write('three');
+    expect(new Set(cy.group.state)).toEqual(new Set([`one ${before}`, `two ${before}`, `three ${idOf(ben)}`]));
+    expect(ann.group.users.list.map(({ name }) => name)).toEqual(['Ann', 'Ben']);
+    await track(cy, {}, pages).shows('All changes are saved');
+  });
+
+  test('asks again if a change is refused meanwhile, and then discards it with her drafts', async () => {
+    const drafts = { command: ({ text }: { readonly text: string }) => text };
+    const { ann, ben, cy, view, pages, track } = await opened('device', { drafts });
+    void ann.group.propose('one');
+    view.sync.submit('one');
+    expect(await view.press(useAsBen)).toContain('not saved yet');
+    view.sync.draft('court').type('half typed');
+    expect(questionOf(view)).toContain('Discard and switch');
+    expect(await view.press(useAsBen)).toBeUndefined();
+    expect(JSON.stringify([...pages.stored])).not.toContain('half typed');
+    await cy.open();
+    await track(cy, { drafts }, pages).shows('All changes are saved');
+    expect(idOf(cy)).toBe(idOf(ben));
+  });
+
+  test.each(['personal', 'device'] as const)('keeps her identity if the %s link ends while she reads', async (kind) => {
+    const { tabs, linkOf, ben, cy, view } = await opened(kind);
+    const before = idOf(cy);
+    const action = noticesOf(view)[0]?.actions[0] ?? expect.fail();
+    await linkOf(ben, kind);
+    expect(await tabs.outcome(action.run())).toContain('nothing was switched');
+    expect([idOf(cy), view.buttons]).toEqual([before, ['Dismiss']]);
+  });
+
+  test('keeps her identity if nobody could admit the browser again', async () => {
+    const { tabs, ann, ben, cy, view } = await opened('personal');
+    await tabs.pass(15_000);
+    for (const user of [ben, ann]) {
+      user.leave();
+      await tabs.pass(15_000);
+    }
+    expect(await view.press(useAsBen)).toContain('must have this page open');
+    await cy.write('one');
+  });
+
+  test('never removes an only owner', async () => {
+    const { join, linkOf, track, ann } = await club();
+    const ben = await join('Ben');
+    await linkOf(ann, 'personal');
+    ann.link = await linkOf(ben, 'personal');
+    await ann.open();
+    const view = track(ann);
+    await view.shows('make somebody else an owner first');
+    expect(view.buttons).toEqual(['Dismiss']);
+  });
+
+  test('asks for a new device link if her leaving ends the first', fullTier, async () => {
+    const { tabs, linkOf, ben, cy, view } = await opened('device');
+    await linkOf(cy, 'personal');
+    expect(questionOf(view)).toContain('stops working too');
+    await view.press(useAsBen);
+    await view.shows('create a new link');
+    await tabs.pass(2000);
+    cy.link = await linkOf(ben, 'device');
+    await cy.open();
+    await cy.write('one');
+    expect(idOf(cy)).toBe(idOf(ben));
+  });
+});
+
+test.each([
+  { people: true, hasLink: false, buttons: ['Copy to a new list'] },
+  { people: true, hasLink: true, buttons: [] },
+  { people: false, hasLink: false, buttons: [] },
+])('members who wait for a lost owner: %o', async ({ people, hasLink, buttons }) => {
+  const { tabs, join, track, linkOf, ann } = await club();
+  const ben = await join('Ben');
+  if (hasLink) await linkOf(ann, 'personal');
+  await ben.write('one');
+  ben.leave();
+  await tabs.pass(15_000);
+  ann.leave();
+  await ben.open();
+  const copy = vi.fn();
+  const view = track(ben, { people, copy });
+  await view.shows('ask an owner');
+  expect(view.buttons).toEqual(buttons);
+  for (const button of buttons) await view.press(button);
+  expect(copy.mock.calls).toEqual(buttons.map(() => [ben.group.state]));
+});
+
+test(
+  'a writer can take over only while something waits for an owner who has been absent for 30 days',
+  fullTier,
+  async () => {
+    const cluster = await openCluster({ machine });
+    const [ann = expect.fail(), ben = expect.fail(), cy = expect.fail()] = cluster.members;
+    const next = defineMachine({ ...rules, version: 2, previous: machine, migrate: (state) => state });
+    await ann.propose('one');
+    await ann.close();
+    async function offerAfter(days: number, code: typeof machine) {
+      await cluster.advance(5000);
+      for (const member of [ben, cy]) await member.close();
+      for (const member of [ben, cy]) await member.reopen({ machine: code });
+      await ben.jumpClock(days * dayMs);
+      await cluster.advance(10_000);
+      const { notices } = trackSync(ben.group, { people: true }).getSnapshot();
+      return notices.find(({ id }) => id === 'take-over')?.actions[0];
+    }
+    expect(await offerAfter(29, next)).toBeUndefined();
+    expect(await offerAfter(2, machine)).toBeUndefined();
+    const offer = (await offerAfter(0, next)) ?? expect.fail();
+    const alone = offer.run();
+    await cluster.advance(2000);
+    expect(await alone).toContain('could not be confirmed');
+    await cy.jumpClock(31 * dayMs);
+    await cluster.advance(10_000);
+    void offer.run();
+    await cluster.advance(10_000);
+    expect([ben.group.me?.role, ben.group.versions.pendingUpgrade]).toEqual(['owner', null]);
+    await cluster.close();
+  },
+);
