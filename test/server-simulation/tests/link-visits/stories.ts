@@ -126,7 +126,7 @@ export const stories: Stories = {
   async 'concurrent replacements leave one link'(club) {
     const ann = await club.found();
     const phone = await club.join((await ann.createLink()).link);
-    const made = await Promise.all([ann.createLink(), ann.createLink(), phone.createLink()]);
+    const made = await Promise.all([ann, ann, phone, phone, phone].map((page) => page.createLink()));
     await ann.write('after');
     assert.equal(linksOf(ann).length, 1);
     await club.join(made.find(({ device }) => linksOf(ann).includes(device))?.link ?? '');
