@@ -6,55 +6,55 @@ type Question = readonly [button: string, ...paragraphs: string[], confirmation:
 /** The part of `SyncTexts` for the option `people`. A user's `name` is empty if she has none. */
 export interface PeopleTexts {
   /** Asks the only owner to create a personal link. */
-  readonly onlyOwner: string;
+  readonly onlyOwner?: string;
   /** The user has no personal link. */
-  readonly noLink: string;
+  readonly noLink?: string;
   /** Above a new personal link. */
-  readonly saveLink: string;
+  readonly saveLink?: string;
   /** The user has a personal link, but has not said in this browser that she has saved it. */
-  readonly linkUnconfirmed: string;
+  readonly linkUnconfirmed?: string;
   /** No other member has the entry of the saved link. */
-  readonly linkUnreplicated: string;
+  readonly linkUnreplicated?: string;
   /** The personal link is saved, and another member has its entry. */
-  readonly linkSafe: string;
+  readonly linkSafe?: string;
   /** The button that creates a personal link. */
-  readonly createLink: string;
+  readonly createLink?: string;
   /** Replacing a personal link, which ends the group's invites. */
-  readonly replaceLink: (isOwner: boolean) => Question;
+  readonly replaceLink?: (isOwner: boolean) => Question;
   /** The button that hides a new personal link. */
-  readonly savedLink: string;
+  readonly savedLink?: string;
   /** The button that answers `linkUnconfirmed`. */
-  readonly haveLink: string;
+  readonly haveLink?: string;
   /** The button that hides a reminder for a week. */
-  readonly later: string;
+  readonly later?: string;
   /** The buttons below a link. */
-  readonly exportLink: (way: 'copy' | 'share' | 'download') => string;
+  readonly exportLink?: (way: 'copy' | 'share' | 'download') => string;
   /** Follows the text above a link once one of those buttons has worked. */
-  readonly linkExported: (way: 'copy' | 'share' | 'download') => string;
+  readonly linkExported?: (way: 'copy' | 'share' | 'download') => string;
   /** The browser has refused one of those buttons. */
-  readonly linkNotExported: string;
+  readonly linkNotExported?: string;
   /** The name of the downloaded file, without its extension. */
-  readonly linkFileName: string;
+  readonly linkFileName?: string;
   /** Precedes the link in that file. */
-  readonly linkFile: string;
+  readonly linkFile?: string;
 
   /** Above a new invite link. */
-  readonly newInvite: (role: string) => string;
+  readonly newInvite?: (role: string) => string;
   /** A new personal link has ended invites that this user cannot replace. */
-  readonly invitesEnded: string;
+  readonly invitesEnded?: string;
   /** An owner's browser has no invite link to share. */
-  readonly noInvite: string;
+  readonly noInvite?: string;
   /** The button that creates one. */
-  readonly createInvite: string;
+  readonly createInvite?: string;
 
   /** A link that has had no effect. Shown without the option `people` too. */
-  readonly unusedLink: (unused: UnusedInvite) => string;
+  readonly unusedLink?: (unused: UnusedInvite) => string;
   /** The link is for the user `name`, but this browser is `ownName`. */
-  readonly otherUsersLink: (name: string, ownName: string) => string;
+  readonly otherUsersLink?: (name: string, ownName: string) => string;
   /** Follows `otherUsersLink` in the last browser of the only owner. */
-  readonly ownerCannotSwitch: string;
+  readonly ownerCannotSwitch?: string;
   /** Switching to the link's user. `remains` is the current user's best other way into the group. */
-  readonly switchUser: (terms: {
+  readonly switchUser?: (terms: {
     readonly name: string;
     readonly ownName: string;
     readonly remains: 'browser' | 'link' | 'nothing';
@@ -62,25 +62,25 @@ export interface PeopleTexts {
     readonly discardsChanges: boolean;
   }) => Question;
   /** A switch has found unsaved changes that the user has not agreed to discard. */
-  readonly switchUnsaved: string;
+  readonly switchUnsaved?: string;
   /** The status line during a switch. */
-  readonly switching: string;
+  readonly switching?: string;
   /** The browser has left its user, and has not joined as the next one. */
-  readonly switchUnfinished: (needsNewLink: boolean) => string;
+  readonly switchUnfinished?: (needsNewLink: boolean) => string;
 
   /** Something waits for owners who have been inactive for 30 days. */
-  readonly ownersAbsent: string;
+  readonly ownersAbsent?: string;
   /** Becoming an owner then. */
-  readonly takeOver: Question;
+  readonly takeOver?: Question;
   /** The group has refused the takeover, because no second clock confirms the 30 days. */
-  readonly takeOverUnconfirmed: string;
+  readonly takeOverUnconfirmed?: string;
   /** Copying a group that waits for an owner who has no personal link. */
-  readonly copyWithoutOwner: Question;
+  readonly copyWithoutOwner?: Question;
 }
 
 const memberCalled = (name: string): string => name || 'another member';
 
-function switchQuestion(noun: string, terms: Parameters<PeopleTexts['switchUser']>[0]): Question {
+function switchQuestion(noun: string, terms: Parameters<Required<PeopleTexts>['switchUser']>[0]): Question {
   const { name, ownName, remains, needsNewLink, discardsChanges } = terms;
   const self = ownName || 'the member you are now';
   const endsInvites = `The invite links of this ${noun} stop working, and an owner must share new ones.`;
@@ -102,7 +102,7 @@ function switchQuestion(noun: string, terms: Parameters<PeopleTexts['switchUser'
   ];
 }
 
-export function englishPeopleTexts(noun: string): PeopleTexts {
+export function englishPeopleTexts(noun: string): Required<PeopleTexts> {
   const warning = 'Keep it secret: whoever has it can act as you, and can lock you out.';
   return {
     onlyOwner: `You are the only owner of this ${noun}. If you lose this device or its data, the ${noun} may be stuck. Save a personal link to get back in, or make somebody else an owner too.`,
