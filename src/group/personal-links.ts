@@ -1,5 +1,5 @@
 /** The public types of personal links, and their accessor. The access-control feature implements them. */
-import { invalid } from '../arguments.ts';
+import { invalid, orInvalid } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
 import type { HostId, PersonId } from '../ids.ts';
 import type { Role } from '../machine/author.ts';
@@ -110,7 +110,7 @@ export function peopleOf(group: { readonly control: object }): People | null {
  * @throws RaftError NOT_SUPPORTED if the machine does not define `may`
  */
 export function personalLinks(group: { readonly users: Users }): PersonalLinks {
-  const { control } = Object(group) as { readonly control?: object };
+  const control = orInvalid(() => (Object(group) as { readonly control?: object }).control, 'group cannot be read: ');
   if (control === undefined) throw invalid('`group` must be an open group');
   const people = peopleOf({ control });
   if (people === null) throw new RaftError('NOT_SUPPORTED', 'personal links need roles: define `may` in the machine');

@@ -6,7 +6,7 @@
 
 /** In the order of deletion. `member` comes late, because a repeated deletion finds the others through its record. */
 export const places = [
-  /** Drafts, answers to reminders, the items of the 0.8.0 starter, and kept changes that are only in a page's memory. */
+  /** Drafts, answers to reminders, the items of the 0.8.0 starter, and kept changes that are only in memory. */
   'drafts',
   /** The logs that recoveries have set aside, each of which is a group with all these places. */
   'copies',
@@ -22,7 +22,7 @@ export const places = [
   /** The group's record with its secrets, and the member's store: log, snapshots and own outbox. */
   'member',
   'idleTime',
-  /** The invite that `captureInvite` holds, and the personal link in a tab's `sessionStorage`, until the group is joined. */
+  /** The invite that `captureInvite` holds, and a tab's personal link, until the group is joined. */
   'pendingInvite',
   /** A server's index entry, with the group's topics, invite keys, feed positions and ids of rerun commands. */
   'serverIndex',

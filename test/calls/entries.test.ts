@@ -107,6 +107,10 @@ const calls: Readonly<Record<string, Call>> = {
   developmentMode: { right: [list, { hosts: ['ann.example.dev'] }] },
   validateCommand: { right: [list, 'x'] },
   trackSync: { right: [tracked, syncOptions] },
+  personalLinks: { right: [tracked] },
+  personalLinkStatus: { right: [tracked] },
+  formDraft: { right: [tracked, 'guest', { initial: { name: '' } }] },
+  bindForm: { right: [null, null] },
   explainFailure: { right: [new Error('failed'), syncOptions] },
   // This page has no DOM. `e2e/sync-view.spec.ts` passes real elements.
   showSyncStatus: { right: [{ subscribe: () => () => undefined, getSnapshot: () => ({ notices: [] }) }, null] },
