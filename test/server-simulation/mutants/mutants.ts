@@ -5,6 +5,7 @@ import { dueMutants } from './due-mutants.ts';
 import { hibernationMutants } from './hibernation-mutants.ts';
 import { lossMutants } from './loss-mutants.ts';
 import { peopleMutants } from './people-mutants.ts';
+import { personalLinkMutants } from './personal-link-mutants.ts';
 import { releaseMutants } from './release-mutants.ts';
 import { routingMutants } from './routing-mutants.ts';
 import type { ServerMutant } from './server-mutant.ts';
@@ -339,6 +340,7 @@ hosted.leadSoon();`,
   ...hibernationMutants,
   ...lossMutants,
   ...peopleMutants,
+  ...personalLinkMutants,
   ...releaseMutants,
   ...routingMutants,
 ];

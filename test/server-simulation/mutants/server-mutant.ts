@@ -14,7 +14,7 @@ export interface ServerMutant {
   readonly name: string;
   readonly bug: string;
   readonly breaks: readonly Invariant[];
-  /** Of the seeds that are most likely to find it. `people` and `releases` select plans without focuses. */
-  readonly focus: FocusName | 'people' | 'releases' | null;
+  /** Of the seeds that are most likely to find it. The other names select plans without focuses. */
+  readonly focus: FocusName | 'people' | 'releases' | 'personal-links' | null;
   readonly edits: readonly Edit[];
 }

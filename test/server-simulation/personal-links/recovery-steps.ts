@@ -27,7 +27,8 @@ async function recoverFrom(club: Club, source: ClubPage): Promise<void> {
   const manner = dice.pick(['leaves', 'crashes'] as const);
   for (const page of club.online.filter(isNoOwner)) {
     page.close(manner);
-    if (manner === 'leaves') await club.settle();
+    // The last but one voter may leave before she has handed over her vote, so the others need not settle.
+    if (manner === 'leaves') await scheduler.until(() => club.areSettled(club.online), 10_000);
   }
   club.lose(owner);
   await scheduler.sleep(dice.duration(1000, 20_000));

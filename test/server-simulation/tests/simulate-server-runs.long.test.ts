@@ -1,13 +1,20 @@
 import { describe, expect, test } from 'vitest';
 import { runSeeds, seedsFrom } from '../../../scripts/simulate-server/pool.ts';
 import { coverageGaps, describeWaitingGroups, seedsForCoverage, seedsForRareOutcomes } from '../coverage.ts';
-import { firstBackendSeed, firstMixedSeed, firstPeopleSeed, firstReleaseSeed } from '../plan.ts';
+import { firstBackendSeed, firstMixedSeed, firstPeopleSeed, firstPersonalLinkSeed, firstReleaseSeed } from '../plan.ts';
 import type { RunResult } from '../report.ts';
 import { cases, fullTier } from '../../cases.ts';
 
 describe('the server simulation', () => {
   test('violates no invariant, and repeats a seed exactly after other runs', fullTier, async () => {
-    const repeated = [1, firstBackendSeed, firstMixedSeed + 14, firstPeopleSeed, firstReleaseSeed + 4];
+    const repeated = [
+      1,
+      firstBackendSeed,
+      firstMixedSeed + 14,
+      firstPeopleSeed,
+      firstReleaseSeed + 4,
+      firstPersonalLinkSeed + 1,
+    ];
     const seeds = [...repeated, ...seedsFrom(2, cases(8) - 1)];
     const results = await runSeeds([...seeds, ...repeated], { workers: 1 });
     expect(results.filter(({ violation }) => violation !== null)).toEqual([]);
