@@ -1,5 +1,6 @@
 /** A notice of each kind with its English text, as plain data that a test can pass to `pages/sync-view.ts`. */
-import { type SyncQuestion, textsOf } from '../src/sync/texts.ts';
+import { textsOf } from '../src/sync/english-texts.ts';
+import type { SyncQuestion } from '../src/sync/texts.ts';
 import type { NoticeAction, SyncNotice, SyncStatus } from '../src/sync/types.ts';
 
 type PlainAction = Omit<NoticeAction, 'run'>;

@@ -8,7 +8,7 @@ import type { Waiting } from '../group/status.ts';
 import type { SomeOptions } from '../sync/context.ts';
 import { validateSyncOptions } from '../sync/options.ts';
 import { pageEnvironment } from '../sync/page-environment.ts';
-import { textsOf } from '../sync/texts.ts';
+import { textsOf } from '../sync/english-texts.ts';
 import { explainFailure, trackSync } from '../sync/track-sync.ts';
 import type { Submitted, SyncStatus, SyncStatusResult } from '../sync/types.ts';
 import { StatusView } from '../sync/view/status-view.ts';

@@ -3,7 +3,8 @@ import { callListener } from '../observable.ts';
 import type { PageContext, SomeGroup, SomeOptions, SyncContext } from './context.ts';
 import type { SyncEnvironment } from './environment.ts';
 import { syncHost } from './sync-host.ts';
-import { type SyncQuestion, type AllTexts, textsOf } from './texts.ts';
+import { textsOf } from './english-texts.ts';
+import type { SyncQuestion, AllTexts } from './texts.ts';
 import type { NoticeAction } from './types.ts';
 
 type TextFunction = (...values: unknown[]) => unknown;

@@ -1,7 +1,7 @@
 /** Validates the options of `trackSync` and `explainFailure`, and merges those of several calls. */
 import { callOptions, flag, text, validateFunction, validator, type Validator } from '../arguments.ts';
 import type { SomeOptions } from './context.ts';
-import { textsOf } from './texts.ts';
+import { textsOf } from './english-texts.ts';
 
 const isString = (given: unknown): boolean => typeof given === 'string';
 

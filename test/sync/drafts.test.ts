@@ -2,7 +2,7 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import { RaftError } from '../../src/errors.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
-import { textsOf } from '../../src/sync/texts.ts';
+import { textsOf } from '../../src/sync/english-texts.ts';
 import type { Draft } from '../../src/sync/types.ts';
 import { hostId, keys } from '../host/tabs.ts';
 import { NoteBrowser, type NoteTab } from './note-browser.ts';

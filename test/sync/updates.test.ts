@@ -3,7 +3,7 @@ import { beforeEach, expect, test, vi } from 'vitest';
 import { RaftError } from '../../src/errors.ts';
 import type { Updates } from '../../src/sync/context.ts';
 import { createPageContext } from '../../src/sync/create-context.ts';
-import { textsOf } from '../../src/sync/texts.ts';
+import { textsOf } from '../../src/sync/english-texts.ts';
 import type { SyncPageOptions } from '../../src/sync/types.ts';
 import { createUpdates } from '../../src/sync/updates.ts';
 import { NoteBrowser, type NoteTab } from './note-browser.ts';

@@ -13,7 +13,7 @@ import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import type { GroupRecord } from '../../../src/storage/database.ts';
 import type { SomeGroup } from '../../../src/sync/context.ts';
-import { textsOf } from '../../../src/sync/texts.ts';
+import { textsOf } from '../../../src/sync/english-texts.ts';
 import { trackerOf } from '../../../src/sync/tracker.ts';
 import type { SyncNotice, SyncTracker } from '../../../src/sync/types.ts';
 import { StoredHistory, virtualHistory } from '../../../toolkit/testing/virtual/virtual-history.ts';

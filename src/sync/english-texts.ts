@@ -1,0 +1,188 @@
+/** The English wording of the sync status. */
+import { RaftError } from '../errors.ts';
+import { englishPeopleTexts } from './people/texts.ts';
+import type { AllTexts, SyncTexts, UnsavedCounts } from './texts.ts';
+
+const changes = (count: number): string => `${count} unsaved ${count === 1 ? 'change' : 'changes'}`;
+
+function statusLine(problems: readonly string[], counts: UnsavedCounts, toReview = counts.refused): string {
+  const { pending, elsewhere, waiting, refused, lost, fields } = counts;
+  const parts = [
+    pending > 0 && changes(pending),
+    elsewhere > 0 && `${changes(elsewhere)} in another tab`,
+    waiting > 0 && `${changes(waiting)} waiting for an update of the app`,
+    toReview > 0 && `${changes(toReview)} to review`,
+    lost > 0 && 'earlier changes to review',
+    fields > 0 && 'unsaved text in a field',
+  ];
+  const unsaved = parts.filter(Boolean).join(', ');
+  const problem = problems.join('; ');
+  if (problem) return unsaved ? `${problem} (${unsaved})` : problem;
+  if (pending > 0) return 'Saving…';
+  if (unsaved) return `You have ${unsaved}`;
+  return refused > 0 ? 'Your change was not saved' : 'All changes are saved';
+}
+
+function errorSentence(error: unknown): string {
+  if (!(error instanceof RaftError)) return 'Something went wrong on this page.';
+  return error.issues?.[0]?.message ?? error.userMessage;
+}
+
+/** A reducer's reason need not be a sentence, but another sentence may follow it. */
+const withFullStop = (text: string): string => (/[.!?…]$/.test(text) ? text : `${text}.`);
+
+function roughDuration(milliseconds: number): string {
+  const minutes = Math.round(milliseconds / 60_000);
+  if (minutes < 55) return `${minutes} minutes`;
+  const hours = Math.round(minutes / 60);
+  if (hours === 1) return 'an hour';
+  return hours < 48 ? `${hours} hours` : `${Math.round(hours / 24)} days`;
+}
+
+function englishTexts(noun: string): AllTexts {
+  return {
+    ...englishPeopleTexts(noun),
+    labels: {
+      update: `Update of the ${noun}`,
+      size: `Size of the ${noun}`,
+      waiting: `Waiting changes to the ${noun}`,
+      lost: `Lost changes to the ${noun}`,
+      refused: `Refused changes to the ${noun}`,
+      result: `Results of changes to the ${noun}`,
+      close: 'Close',
+    },
+
+    status: statusLine,
+    opening: (waiting) => waiting?.reason ?? 'Opening…',
+    problem: ({ problem }) => problem ?? '',
+    error: errorSentence,
+    split: (isSurvivor) =>
+      isSurvivor
+        ? `Somebody has continued on a separate version of this ${noun}, and is asked to join this one`
+        : `This ${noun} is separate from the shared one, so the others do not get your changes`,
+    replaced: `This ${noun} looked different here than for the others, and now shows their version: check that your changes are still there, and tell the people who run this site`,
+    replayDiffers: `This ${noun} differs from what was saved here before: check it, and tell the people who run this site`,
+    askOwner: `if this lasts, ask an owner of this ${noun} for help`,
+    size: (percent) =>
+      `This ${noun} is ${percent > 100 ? 'full' : `${percent}% full`}. Delete something, or start a new ${noun}. The server does not save a full ${noun}.`,
+    wrongClock: (aheadMs) =>
+      `This device's clock is about ${roughDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? 'fast' : 'slow'}, so times and deadlines may look wrong. Check the date, time and time zone in its settings.`,
+
+    someChange: 'A change',
+    refused: (reason) => `Not saved: ${reason}`,
+    unlikely: (reason) => `Will probably be refused: ${reason}`,
+    unsure: 'This may have been saved. Check before you try again.',
+    waits: 'Will be saved when the update is complete.',
+    outdated: 'This needs another version of the app.',
+    erased: `The history of this ${noun} was erased, and with it your earlier unsaved changes. Enter them again if you still need them.`,
+    unstored: 'This browser could not store your unsaved text, so copy it now:',
+
+    manyRefused: (count) => `${count} changes need your attention.`,
+    manyWaiting: (count) => `${count} changes are waiting for an update of the app.`,
+    manyResults: (count) => `There are ${count} messages about your changes.`,
+    showMore: 'Show more',
+    retryAll: 'Try all again',
+    notAllRetried: 'Some changes could not be sent again. Each one says why.',
+    discardAll: (count) => [
+      'Discard all',
+      `This deletes ${changes(count)}, including any that are not shown. It cannot be undone.`,
+      `Discard ${changes(count)}`,
+    ],
+    dismissAll: 'Dismiss all',
+
+    editing: (reason) => `Back in the form for you to correct. It was not saved: ${withFullStop(reason)}`,
+    draftWithoutField:
+      'You typed this, but did not save it. Its field is closed or no longer exists. Go back to it, or copy what you need.',
+    draftLeftover: (words) =>
+      `The form has changed, and no longer has a place for “${words}”. Save the rest, or discard everything that you entered.`,
+    draftStale: (newer) =>
+      `What you are editing has meanwhile been ${newer === '' ? 'emptied' : `changed to “${newer}”`}. Saving your version may overwrite that. To keep it, discard yours.`,
+    draftUnstored: 'This browser could not store what you are typing. Save it before you close or reload the page.',
+
+    lost: `This browser has changes that the shared ${noun} lacks. Tick those that you want to add. The rest are then deleted, also any that are not listed.`,
+    lostInPart: `This browser has changes that the shared ${noun} lacks. The oldest cannot be listed, and stay stored.`,
+    lostUnreadable: `This browser may have changes that the shared ${noun} lacks. They stay stored, but this page cannot read them: they may need another version of the app.`,
+    lostNothing: `This browser has kept an earlier copy of this ${noun}. This page finds nothing in it to add, but details may differ.`,
+    lostDiffers: `This browser's earlier copy of this ${noun} now reads differently than when it was saved. It may have changes that are not listed, and stays stored. Tell the people who run this site before you discard it.`,
+    lostUnchecked: `This browser has an earlier copy of this ${noun}. This page cannot check it fully, so it may have changes that are not listed.`,
+    lostOwn: `This browser has changes of yours that the shared ${noun} lacks.`,
+    lostOfOthers: (authors) =>
+      `This browser has changes by ${new Intl.ListFormat('en').format(authors)} that the shared ${noun} lacks. If you add them, they become yours, as if you had made them.`,
+    lostUnticked: 'Tick those that you want to add. The rest are then discarded.',
+    lostBecomeYours: 'The changes that you add become yours, even if somebody else has made them.',
+    madeBy: (author) => `By ${author}.`,
+    unknownAuthor: 'an unknown user',
+    doubtful: 'Somebody else may have added, changed or removed this.',
+    nothingTicked: 'Tick the changes that you want to add.',
+
+    upgrade: ({ userMessage }) => `${userMessage} Until then, the ${noun} keeps its earlier rules and limits.`,
+    otherSite: `This ${noun} belongs to another site, so it keeps that site's rules and limits.`,
+    checking: 'Looking for another version of the app…',
+    available: 'A newer version is available. Reload the page to get it.',
+    notLoaded: 'A newer version has not loaded yet. This page keeps trying.',
+    behindNone: `This ${noun} is open elsewhere in a version of the app that this site does not offer now. You can keep working.`,
+    behindOffline:
+      'There is a newer version of the app, but this page cannot reach the site to get it. Check your connection.',
+    haltedNone: `This ${noun} needs a version of the app that this site does not offer now. Nothing is lost: this page will continue by itself after the next update.`,
+    haltedOffline: `This ${noun} needs another version of the app, but the site cannot be reached. This page keeps trying.`,
+    confirmReload: 'This browser has not stored all of your changes. Reload, and lose them?',
+
+    retry: () => 'Try again',
+    edit: 'Edit',
+    discard: 'Discard',
+    dismiss: 'Dismiss',
+    ok: 'OK',
+    reload: 'Reload',
+    reopen: 'Open again',
+    addLost: `Add to the ${noun}`,
+    addLostOfOthers: `Add to the ${noun} as mine`,
+
+    recover: (name) => [
+      `Continue without ${name ?? 'them'}`,
+      `Those who are offline may have saved changes that you have not received. If you continue, the ${noun} loses those changes. Your own changes are kept.`,
+      'If they return, they can add their changes again. If they never return, their changes are gone, and what they removed is back.',
+      'If somebody else also continues while you are not online together, there are two separate versions. One of you is then asked to join the other, and can add their changes there.',
+      `If those who are offline can open the ${noun} once more, wait for that: nothing is lost then.`,
+      'Continue, and accept the loss',
+    ],
+    recoverHere: [
+      'Continue from this browser',
+      `The site's owner may be able to restore this ${noun} from a backup. If you can, ask them, and wait: this browser keeps your changes meanwhile.`,
+      `If you continue now, the ${noun} loses the changes that this browser has not seen. People who have such changes can add them again. Agree with the others on who continues: it should be the person who used it last.`,
+      'Continue, and accept the loss',
+    ],
+    join: [
+      `Join the shared ${noun}`,
+      `Two people have each continued without the other, so there are two versions of this ${noun}.`,
+      'If you join, this browser switches to the shared version as soon as somebody who has it is online. Nothing is deleted: you then see what that version lacks, and can add it.',
+      'Join',
+    ],
+    copy: [
+      `Copy to a new ${noun}`,
+      `This ${noun} cannot be saved again. A copy has what you see here, including your unsaved changes, and a new link to share.`,
+      'Copy',
+    ],
+    editInstead: [
+      'Edit',
+      'You have already entered something else in the form. If you edit this change now, what you entered is lost.',
+      'Replace',
+    ],
+    discardLost: [
+      'Discard',
+      `This deletes this browser's earlier copy, with every change that the shared ${noun} lacks, listed or not. It cannot be undone.`,
+      'Delete the copy',
+    ],
+    discardOffer: [
+      'Discard',
+      `This discards the changes that are listed here, although the shared ${noun} may lack them. It cannot be undone.`,
+      'Discard these changes',
+    ],
+  };
+}
+
+/** Returns the English texts with the application's replacements. */
+export function textsOf(options: { readonly noun?: string; readonly texts?: Partial<SyncTexts> }): AllTexts {
+  const { noun = 'document', texts } = options;
+  const english = englishTexts(noun);
+  return { ...english, ...texts, labels: { ...english.labels, ...texts?.labels } };
+}
