@@ -1,7 +1,6 @@
 /** The English wording of the sync status. */
 import { RaftError } from '../errors.ts';
-import { englishPeopleTexts } from './people/texts.ts';
-import type { AllTexts, SyncTexts, UnsavedCounts } from './texts.ts';
+import type { AllTexts, SyncQuestion, SyncTexts, UnsavedCounts } from './texts.ts';
 
 const changes = (count: number): string => `${count} unsaved ${count === 1 ? 'change' : 'changes'}`;
 
@@ -39,9 +38,33 @@ function roughDuration(milliseconds: number): string {
   return hours < 48 ? `${hours} hours` : `${Math.round(hours / 24)} days`;
 }
 
+const memberCalled = (name: string): string => name || 'another member';
+
+function switchQuestion(noun: string, terms: Parameters<AllTexts['switchUser']>[0]): SyncQuestion {
+  const { name, ownName, remains, needsNewLink, discardsChanges } = terms;
+  const self = ownName || 'the member you are now';
+  const endsInvites = `The invite links of this ${noun} stop working, and an owner must share new ones.`;
+  const consequence = {
+    nothing: `This is your last device as ${self}. If you switch, ${ownName || 'that member'} leaves the ${noun} for good, and what you have added so far no longer counts as yours.`,
+    link: `This is your last device as ${self}. To switch back, you will need your own personal link. ${endsInvites}`,
+    browser: `You stay ${self} on your other devices. ${endsInvites}`,
+  }[remains];
+  const newLink = 'The link that you opened stops working too. To finish, create a new one, and open it here.';
+  const discarding =
+    'This browser has unsaved changes or text, which switching deletes. To keep them, save them first.';
+  return [
+    `Use this browser as ${memberCalled(name)}`,
+    'Switch only if you made this link yourself. If somebody sent it to you, stay as you are.',
+    consequence,
+    ...(needsNewLink ? [newLink] : []),
+    ...(discardsChanges ? [discarding] : []),
+    discardsChanges ? 'Discard and switch' : 'Switch',
+  ];
+}
+
 function englishTexts(noun: string): AllTexts {
+  const warning = 'Keep it secret: whoever has it can act as you, and can lock you out.';
   return {
-    ...englishPeopleTexts(noun),
     labels: {
       update: `Update of the ${noun}`,
       size: `Size of the ${noun}`,
@@ -176,6 +199,60 @@ function englishTexts(noun: string): AllTexts {
       'Discard',
       `This discards the changes that are listed here, although the shared ${noun} may lack them. It cannot be undone.`,
       'Discard these changes',
+    ],
+
+    onlyOwner: `You are the only owner of this ${noun}. If you lose this device or its data, the ${noun} may be stuck. Save a personal link to get back in, or make somebody else an owner too.`,
+    noLink: `A personal link gets you back into this ${noun} as yourself, for example on a new phone.`,
+    saveLink: `This is your personal link. It is shown only now, so save it outside this device, for example in a password manager. ${warning}`,
+    linkUnconfirmed: `Do you still have your personal link? You need it to get back into this ${noun} if you lose this device.`,
+    linkUnreplicated: `Your personal link cannot get you back in yet, because only this browser knows of it. Have the ${noun} open while another member or device is online.`,
+    linkSafe: 'Your personal link is ready. Replace it if you have lost it, or if somebody else has seen it.',
+    createLink: 'Create my link',
+    replaceLink: (isOwner) => [
+      'Replace my link',
+      'Your old personal link stops working. Devices that have already used it keep their access until you remove them.',
+      `The invite links of this ${noun} stop working too, but all members stay. ${isOwner ? 'You get new links to share.' : 'An owner must then share new links.'}`,
+      'Replace',
+    ],
+    savedLink: 'I have saved it',
+    haveLink: 'I still have it',
+    later: 'Later',
+    exportLink: (way) => ({ copy: 'Copy', share: 'Share', download: 'Download' })[way],
+    linkExported: (way) => ({ copy: 'Copied.', share: 'Shared.', download: 'Look for it in your downloads.' })[way],
+    linkNotExported: 'This browser did not allow that. Select the link, and copy it yourself.',
+    linkFileName: `Personal link for my ${noun}`,
+    linkFile: `Open this link to get back into your ${noun}. ${warning}`,
+
+    newInvite: (role) => `Share this new link to invite people with the role “${role}”.`,
+    invitesEnded: `The invite links of this ${noun} have stopped working. Ask an owner to share new ones.`,
+    noInvite: `This browser has no working link for inviting people to this ${noun}.`,
+    createInvite: 'Create a link to share',
+
+    unusedLink: ({ userMessage }) => userMessage,
+    otherUsersLink: (name, ownName) =>
+      `The link that you opened is for ${memberCalled(name)}. It was not used, because this browser has already joined${ownName && ` as ${ownName}`}.`,
+    ownerCannotSwitch: 'You are the only owner, so make somebody else an owner first, or use another browser.',
+    switchUser: (terms) => switchQuestion(noun, terms),
+    switchUnsaved: 'Some changes are not saved yet, perhaps in another tab. Save or discard them, and try again.',
+    switching: 'Switching…',
+    switchUnfinished: (needsNewLink) =>
+      `This browser has left the ${noun}. To finish the switch, ${needsNewLink ? 'create a new link on your other device, and open it here' : 'open the link again'}.`,
+
+    ownersAbsent: `This ${noun} is waiting for an owner, but none has been active for 30 days.`,
+    takeOver: [
+      'Become an owner',
+      `As an owner, you can update the ${noun}, and invite and remove members. The present owners stay owners, and everybody can see your new role.`,
+      `If you can reach an owner, ask them to open the ${noun} instead.`,
+      'Make me an owner',
+    ],
+    takeOverUnconfirmed:
+      "The 30 days could not be confirmed. Check this device's date, and try again while another member who can make changes is online.",
+    copyWithoutOwner: [
+      `Copy to a new ${noun}`,
+      `If an owner can open this ${noun} once more, wait for that: nothing is lost then.`,
+      `Otherwise, you can start a new ${noun} with what you see here, including your unsaved changes. Recent changes by others may be missing.`,
+      'You will own the copy, and must invite everybody again. Agree with the others on who makes it.',
+      'Copy',
     ],
   };
 }
