@@ -1,6 +1,7 @@
 /** The recoveries and rollbacks of the plan `personal-links`. Most return to a time before a link ended. */
 import assert from 'node:assert/strict';
 import type { ConfirmLink } from '../../../src/group/personal-links.ts';
+import { copiedWithinMs } from '../page.ts';
 import type { SimServer } from '../server.ts';
 import { currentBuild } from './builds.ts';
 import { ClubPage } from './club-page.ts';
@@ -104,19 +105,22 @@ async function followServerLog(club: Club): Promise<void> {
   if (typeof result === 'string') club.report.count('group recovered');
 }
 
-/** Ends a link, and then lets `goBack` return the server to older data. The link must stay ended. */
-async function endLinkBefore(club: Club, goBack: () => Promise<void>): Promise<void> {
+/**
+ * Ends a link, and then lets `goBack` return the server to older data. The link must stay ended.
+ * @param isUnnoticed whether the server cannot know at first that its data is old. The link is then opened only later.
+ */
+async function endLinkBefore(club: Club, goBack: () => Promise<void>, isUnnoticed = false): Promise<void> {
   const page = club.pick(hasLink);
   const ended = linkOf(page);
   await (isNoOwner(page) && club.dice.chance(0.4) ? remove : saveLink)(club, page);
   await club.write(club.owner);
   await club.check();
   await goBack();
-  const refusal = tryEndedLink(club, ended);
+  const refusal = isUnnoticed ? null : tryEndedLink(club, ended);
   // Pages need a moment to notice that their leader has changed.
   await club.scheduler.sleep(5000);
   await followServerLog(club);
-  await refusal;
+  await (refusal ?? tryEndedLink(club, ended));
   await club.check();
   await (page.user.isRemoved ? admit(club, currentBuild) : loseAndReturn(club, page));
 }
@@ -146,13 +150,17 @@ async function rollGroupBack(club: Club): Promise<void> {
 function rollVolumeBack(club: Club): Promise<void> {
   const server = serverOf(club);
   server.copyStore();
-  return endLinkBefore(club, () =>
-    server.whileDown(() => {
+  // Until the backup folder has the link's end, only a browser can reveal the rollback (docs/guarantees.md).
+  const isUnnoticed = club.dice.chance(0.5);
+  const goBack = async (): Promise<void> => {
+    if (!isUnnoticed) await club.scheduler.sleep(copiedWithinMs);
+    await server.whileDown(() => {
       club.report.tell("the server's volume is rolled back");
       server.storeCopy?.restore();
       return club.scheduler.sleep(club.dice.duration(100, 3000));
-    }),
-  );
+    });
+  };
+  return endLinkBefore(club, goBack, isUnnoticed);
 }
 
 /** The server is down, and the owner gives up on it. Her browser has everything, so nothing may be lost. */
