@@ -41,6 +41,7 @@ test('a viewer is allowed to book, adds two browsers by link, and is removed fro
   await button(ben, 'Create my link').click();
   const laptop = await open(browser, await ben.locator('textarea').inputValue());
   await button(laptop, 'Use this browser as Ben').click();
+  await goTo(laptop, 'Seats');
   await expect(button(laptop, 'A2 You')).toBeEnabled();
 
   await button(ann, 'Remove').click();
