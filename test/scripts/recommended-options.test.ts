@@ -14,11 +14,13 @@ const sectionOf = (page: string, heading: string): string =>
     .split(/^## /m)
     .find((section) => section.startsWith(`${heading}\n`)) ?? expect.fail(`${page} has no section "${heading}"`);
 
+const withRoles = ', with roles';
+
 const rows = [...sectionOf('docs/api.md', 'Recommended options').matchAll(/^\|(.*)\|$/gm)]
   .slice(2) // the table's head
   .map(([, cells = '']) => {
     const [setting = '', place = '', benefit, price] = cells.split('|').map((cell) => cell.replaceAll('`', '').trim());
-    return { setting, place, benefit, price };
+    return { setting, place: place.replace(withRoles, ''), needsRoles: place.endsWith(withRoles), benefit, price };
   });
 
 const openingCall = 'The opening call';
@@ -67,12 +69,16 @@ test('the table states a benefit and a price for each option', () => {
 
 describe.each(['templates/shared', 'examples/board', 'examples/seats'])('%s', (folder) => {
   const nodes = parseProject(folder);
+  const hasRoles = nodes.some((node) => ts.isObjectLiteralElement(node) && node.name?.getText() === 'may');
 
-  test.each(rows)('sets $setting in $place', ({ setting, place }) => {
-    const wanted = settingsAt('row', parse('row.ts', `row({ ${setting} })`));
-    expect(wanted).not.toEqual([]);
-    expect(settingsAt(place, nodes)).toEqual(expect.arrayContaining(wanted));
-  });
+  test.each(rows.filter(({ needsRoles }) => hasRoles || !needsRoles))(
+    'sets $setting in $place',
+    ({ setting, place }) => {
+      const wanted = settingsAt('row', parse('row.ts', `row({ ${setting} })`));
+      expect(wanted).not.toEqual([]);
+      expect(settingsAt(place, nodes)).toEqual(expect.arrayContaining(wanted));
+    },
+  );
 });
 
 test.each([
