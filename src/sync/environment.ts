@@ -11,6 +11,8 @@ export type { TextStorage };
 /** What one tab tells the others about a group. Tabs of 0.9.0 neither send nor read these. */
 export type TabNote =
   | { readonly kind: 'clock-wanted' }
+  /** The tab waits for the others to pause, so that it can switch users. */
+  | { readonly kind: 'switch-wanted' }
   /** How far this computer's clock is ahead of the server's. */
   | { readonly kind: 'clock'; readonly aheadMs: number }
   /** The tab waits for a draft's lock. `isOwn` means that it has shown the draft before, as before a reload. */
@@ -100,8 +102,9 @@ export interface SyncEnvironment {
    * Requests a lock among this browser's tabs, which a crash releases. Resolves with the function that releases it, or
    * with null once the request is withdrawn. Without Web Locks, it excludes only callers in this page.
    * @param wait the milliseconds after which to withdraw the request, or a signal that withdraws it
+   * @param mode `shared` excludes only the exclusive holders in other tabs
    */
-  lock(name: string, wait: number | AbortSignal): Promise<(() => void) | null>;
+  lock(name: string, wait: number | AbortSignal, mode?: 'shared'): Promise<(() => void) | null>;
   /**
    * Sends a note to the other tabs, or else tells them to read a group's kept changes and copies again. Safety never
    * depends on its arrival.

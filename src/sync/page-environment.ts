@@ -21,7 +21,7 @@ function eventOf(data: unknown): PageEvent | null {
   const { group, kind, aheadMs, id, isOwn } = Object(data) as Record<string, unknown>;
   if (!isGroupId(group)) return null;
   const eventWith = (note: TabNote): PageEvent => ({ kind: 'note', group, note });
-  if (kind === 'clock-wanted') return eventWith({ kind });
+  if (kind === 'clock-wanted' || kind === 'switch-wanted') return eventWith({ kind });
   if (kind === 'clock' && typeof aheadMs === 'number' && Number.isFinite(aheadMs)) return eventWith({ kind, aheadMs });
   return kind === 'draft-wanted' && typeof id === 'string' ? eventWith({ kind, id, isOwn: isOwn === true }) : null;
 }

@@ -8,8 +8,12 @@ type RequestLock = SyncEnvironment['lock'];
 export function localLocks(clock: Clock): RequestLock {
   /** The requests for each lock. The first one holds it. */
   const queues = new Map<string, Set<() => void>>();
-  return (name, wait) =>
+  return (name, wait, mode) =>
     new Promise((resolve) => {
+      if (mode === 'shared') {
+        resolve(() => undefined);
+        return;
+      }
       const queue = queues.get(name) ?? new Set();
       let stopWaiting: (() => void) | undefined;
       const release = (): void => {
@@ -48,16 +52,16 @@ const requestWebLock = (name: string, options: LockOptions): ReturnType<RequestL
 
 export function browserLocks(clock: Clock): RequestLock {
   const fallback = localLocks(clock);
-  return async (name, wait) => {
+  return async (name, wait, mode) => {
+    const request = (options: LockOptions) => requestWebLock(name, { ...options, ...(mode && { mode }) });
     try {
-      if (typeof wait !== 'number') return await requestWebLock(name, { signal: wait });
-      if (wait === Infinity) return await requestWebLock(name, {});
-      const waited =
-        wait === 0 ? null : await requestWebLock(name, { signal: AbortSignal.timeout(wait) }).catch(() => null);
+      if (typeof wait !== 'number') return await request({ signal: wait });
+      if (wait === Infinity) return await request({});
+      const waited = wait === 0 ? null : await request({ signal: AbortSignal.timeout(wait) }).catch(() => null);
       // A busy browser can miss the deadline for a free lock, so a timeout does not show that it is held.
-      return waited ?? (await requestWebLock(name, { ifAvailable: true }));
+      return waited ?? (await request({ ifAvailable: true }));
     } catch {
-      return typeof wait !== 'number' && wait.aborted ? null : fallback(name, wait);
+      return typeof wait !== 'number' && wait.aborted ? null : fallback(name, wait, mode);
     }
   };
 }

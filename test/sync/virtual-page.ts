@@ -131,13 +131,13 @@ export class VirtualPage implements SyncEnvironment {
     return `page${this.#browser.pages.indexOf(this)}-${++this.#lastId}`;
   }
 
-  lock(name: string, wait: number | AbortSignal): Promise<(() => void) | null> {
+  lock(name: string, wait: number | AbortSignal, mode: LockMode = 'exclusive'): Promise<(() => void) | null> {
     return new Promise((resolve) => {
       if (this.#hasCrashed) return;
       const timeout = new AbortController();
       if (typeof wait === 'number' && wait > 0 && wait < Infinity) this.clock.after(wait, () => timeout.abort());
       const signal = typeof wait === 'number' ? timeout.signal : wait;
-      const options = wait === 0 ? { ifAvailable: true } : { signal };
+      const options = wait === 0 ? { mode, ifAvailable: true } : { mode, signal };
       const hold = (lock: Lock | null): Promise<void> => new Promise((release) => resolve(lock && (() => release())));
       this.#locks.request(name, options, hold).catch(() => resolve(null));
     });
