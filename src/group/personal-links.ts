@@ -72,7 +72,9 @@ export interface SwitchTerms {
 export interface SwitchSteps {
   /** Rejects to prevent the switch. */
   beforeLeaving(): Promise<void>;
-  afterLeaving(): Promise<void>;
+  /** Precedes the removal, so that no crash leaves her work to the next user. */
+  discardWork(): Promise<void>;
+  afterLeaving(): void;
 }
 
 /** @internal */
@@ -85,6 +87,8 @@ export interface UserSwitch extends SwitchTerms {
 export interface OwnerFacts {
   /** The owners other than servers. */
   readonly owners: readonly PersonId[];
+  /** The owners for whom a further device drops an earlier one, which ends the group's invites. */
+  readonly atDeviceLimit: readonly PersonId[];
   /** Whether this user may call `users.takeOver`, judging by the group time or by this device's date. */
   readonly mayTakeOver: boolean;
 }
@@ -92,6 +96,8 @@ export interface OwnerFacts {
 /** @internal */
 export interface People {
   readonly links: PersonalLinks;
+  /** Whether this tab has opened the personal link of this device. */
+  hasOpened(link: HostId): boolean;
   userSwitch(): UserSwitch | null;
   /** Returns null in a group with accounts, and while the group does not list this browser. */
   ownerFacts(): OwnerFacts | null;

@@ -233,7 +233,8 @@ function englishTexts(noun: string): AllTexts {
       `The link that you opened is for ${memberCalled(name)}. It was not used, because this browser has already joined${ownName && ` as ${ownName}`}.`,
     ownerCannotSwitch: 'You are the only owner, so make somebody else an owner first, or use another browser.',
     switchUser: (terms) => switchQuestion(noun, terms),
-    switchUnsaved: 'Some changes are not saved yet, perhaps in another tab. Save or discard them, and try again.',
+    switchUnsaved:
+      'Some changes are not saved yet, perhaps in another tab. Save or discard them, close the other tabs, and try again.',
     switching: 'Switching…',
     switchUnfinished: (needsNewLink) =>
       `This browser has left the ${noun}. To finish the switch, ${needsNewLink ? 'create a new link on your other device, and open it here' : 'open the link again'}.`,

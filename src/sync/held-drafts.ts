@@ -67,8 +67,12 @@ export class HeldDrafts {
     return this.#handovers.has(id);
   }
 
-  /** Stores and shows a user's input. */
+  /** Stores and shows a user's input. A switch of users makes fields read-only, because it deletes the drafts. */
   put(draft: StoredDraft): void {
+    if (this.#changes.refusal() === null) this.#put(draft);
+  }
+
+  #put(draft: StoredDraft): void {
     // The request precedes the write, so it precedes that of any tab that reads the draft.
     if (this.#phase === 'active') this.#locks.keep(draft.id);
     this.#borrowed.delete(draft.id);
@@ -83,7 +87,7 @@ export class HeldDrafts {
       this.#store.moveToMemory({ ...renamed, ...this.#store.stamp() });
       this.#typedHere.add(renamed.id);
       this.#show(renamed.field, renamed);
-    } else this.put(renamed);
+    } else this.#put(renamed);
     this.discard(draft);
   }
 

@@ -91,7 +91,11 @@ class Tracker implements StatusSource {
     };
     const context = createContext(group, () => this.#options, environment, changed);
     this.#context = context;
-    this.#changes = createChanges(withOwnSignal(context), () => this.forms);
+    this.#changes = createChanges(
+      withOwnSignal(context),
+      () => this.forms,
+      () => this.#unusedLink.refusal(),
+    );
     this.#drafts = createDrafts(withOwnSignal(context), this.#changes);
     this.forms = new FormDrafts(withOwnSignal(context), this.#changes);
     this.#updates = createUpdates(withOwnSignal(context), group);
@@ -100,7 +104,7 @@ class Tracker implements StatusSource {
     this.#size = new SizeWatch(withOwnSignal(context));
     this.#clock = new ClockWatch(withOwnSignal(context));
     const work = { changes: this.#changes, updates: this.#updates, unsaved: () => this.#unsaved() };
-    this.#unusedLink = new UnusedLink(context, work);
+    this.#unusedLink = new UnusedLink(withOwnSignal(context), work);
     this.api = {
       getSnapshot,
       subscribe,
@@ -206,8 +210,6 @@ class Tracker implements StatusSource {
   }
 
   #submit(command: unknown, options: SubmitOptions | undefined): Submitted<unknown> {
-    const error = this.#unusedLink.refusal();
-    if (error !== null) return { error };
     const { stored: _internal, ...submitted } = this.#changes.send(command, options);
     this.#context.environment.fields.submitted(submitted.error === undefined, command);
     this.#context.changed();

@@ -47,13 +47,14 @@ export class InviteNotices {
     });
   }
 
-  offer({ owners }: OwnerFacts): SyncNotice[] {
+  offer({ owners, atDeviceLimit }: OwnerFacts): SyncNotice[] {
     const context = this.#context;
     const { group, texts } = context;
     if (group.me?.role !== 'owner') return [];
     const newest = [...new Map(group.invites.list.filter(isShared).map((one) => [one.role, one])).values()];
-    // An owner who has ended an invite may have closed the group deliberately.
-    const wanted = newest.filter(({ endedBy }) => endedBy === null || !owners.includes(endedBy));
+    // An owner who has ended an invite may have closed the group deliberately, unless the limit did it for her.
+    const deliberate = owners.filter((id) => !atDeviceLimit.includes(id));
+    const wanted = newest.filter(({ endedBy }) => endedBy === null || !deliberate.includes(endedBy));
     const invite = wanted.find(({ role }) => role === 'editor') ?? wanted[0];
     if (invite === undefined || newest.some(({ role }) => group.invites.linkFor(role) !== null)) return [];
     if (this.#reminders.read().declinedInvite === invite.id) return [];

@@ -29,7 +29,7 @@ export class PeopleNotices implements Part {
     this.#context = context;
     this.#people = people;
     this.#invites = new InviteNotices(context, reminders);
-    this.#saving = new LinkSaving(context, people.links, reminders, this.#invites);
+    this.#saving = new LinkSaving(context, people, reminders, this.#invites);
     const reconcile = (hasSubscriber: boolean): void => {
       if (hasSubscriber !== this.#isPanelShown) context.changed();
       this.#isPanelShown = hasSubscriber;
@@ -50,7 +50,8 @@ export class PeopleNotices implements Part {
   }
 
   #panelStatus(): SyncStatus {
-    const { labels } = this.#context.texts;
+    // The other labels name landmarks, which the sync status on the same page already has.
+    const labels = { close: this.#context.texts.labels.close ?? '' };
     const facts = blockingError(this.#context) === null ? this.#people.ownerFacts() : null;
     if (facts === null) return { state: 'blocked', notices: [], labels };
     const state = this.#saving.fresh() === null ? 'saved' : 'unsaved';

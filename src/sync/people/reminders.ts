@@ -1,5 +1,6 @@
 /** Remembers, for all tabs, how a user has answered the reminders about her links. It never holds a link. */
 import { remindersKey } from '../../browser/kept-text.ts';
+import type { PersonId } from '../../ids.ts';
 import type { SyncContext } from '../context.ts';
 
 /** Other code may have overwritten the item, so values are only compared. */
@@ -13,6 +14,12 @@ interface Answers {
   readonly postponedAt?: unknown;
   /** The id of the invite for which she has declined a replacement. */
   readonly declinedInvite?: unknown;
+}
+
+/** Records that the browser's next user has the link with this id, because the switch to her has used it. */
+export function rememberLink({ group, host, environment }: SyncContext, user: PersonId, saved: string): void {
+  const answers: Answers = { user, saved };
+  if (host.table !== undefined) environment.localStorage.set(remindersKey(group.id), JSON.stringify(answers));
 }
 
 export class Reminders {
