@@ -27,8 +27,8 @@ const rules = {
 };
 const machine = defineMachine(rules);
 
-const idOf = ({ group }: User): string => group.me?.id ?? expect.fail();
-const noticesOf = ({ sync }: TrackedView): SyncNotice[] =>
+const idOf = ({ group }: Pick<User, 'group'>): string => group.me?.id ?? expect.fail();
+const noticesOf = ({ sync }: { readonly sync: Pick<TrackedView['sync'], 'getSnapshot'> }): SyncNotice[] =>
   sync.getSnapshot().notices.filter(({ kind }) => kind === 'people');
 const questionOf = (view: TrackedView): string => JSON.stringify(noticesOf(view)[0]?.actions[0]?.confirm);
 
@@ -85,7 +85,7 @@ describe('an only owner', () => {
     expect([...pages.stored]).toEqual([]);
   });
 
-  test('can postpone for a week in all tabs, and is left alone once there is another owner', async () => {
+  test('can postpone for a week in all tabs, and is left alone once there is another owner', fullTier, async () => {
     const { tabs, join, track, ann } = await club();
     const ben = await join('Ben');
     await ben.write('one');
@@ -118,6 +118,35 @@ describe('an only owner', () => {
     expect((await join('Ben', invite)).group.me?.role).toBe('editor');
   });
 
+  test('is not asked for the link by which she has returned, even after a reload', fullTier, async () => {
+    const { tabs, join, track, linkOf, ann } = await club();
+    await ann.write('one');
+    const phone = await join('Ann', await linkOf(ann, 'personal'));
+    const pages = new VirtualPages();
+    for (const load of ['first', 'second']) {
+      const view = track(phone, {}, pages);
+      await tabs.pass(2000);
+      expect(view.buttons, load).toEqual(['Create a link to share', 'Dismiss']);
+      phone.link = phone.group.invite;
+      await phone.open();
+    }
+  });
+
+  test('is offered a link to share after the limit on devices has ended her invites', fullTier, async () => {
+    const { world, tabs, join, track, linkOf, ann } = await club();
+    const link = await linkOf(ann, 'personal');
+    while (ann.group.invites.linkFor('editor') !== null) {
+      const phone = await world.user('Ann');
+      phone.link = link;
+      await phone.open();
+      phone.leave();
+      await tabs.pass(100);
+    }
+    const view = track(ann);
+    await view.press('Create a link to share');
+    expect((await join('Ben', noticesOf(view)[0]?.quote ?? expect.fail())).group.me?.role).toBe('editor');
+  });
+
   test('is offered a link to share in the browser in which she has returned', fullTier, async () => {
     const { join, track, linkOf, ann } = await club();
     const view = track(await join('Ann', await linkOf(ann, 'personal')));
@@ -139,6 +168,7 @@ test(
       const action = panel.getSnapshot().notices[0]?.actions.find((one) => one.label === label) ?? expect.fail(label);
       expect(await tabs.outcome(action.run())).toBeUndefined();
     }
+    expect(Object.keys(panel.getSnapshot().labels)).toEqual(['close']);
     expect(panel.getSnapshot().notices[1]?.text).toContain('Ask an owner');
     await track(ann).shows('Create a link to share');
   },
@@ -146,6 +176,7 @@ test(
 
 describe("another user's link", () => {
   const useAsBen = 'Use this browser as Ben';
+  const drafts = { command: ({ text }: { readonly text: string }) => text };
 
   async function opened(kind: 'personal' | 'device', more: SyncOptions<string[], string, number> = {}) {
     const all = await club();
@@ -159,7 +190,7 @@ describe("another user's link", () => {
     return { ...all, ben, cy, view, pages };
   }
 
-  test('is only reported without the option', async () => {
+  test('is only reported without the option', fullTier, async () => {
     const { view } = await opened('personal', { people: false });
     expect(view.buttons).toEqual(['Dismiss']);
     await view.press('Dismiss');
@@ -194,8 +225,124 @@ describe("another user's link", () => {
     await track(cy, {}, pages).shows('All changes are saved');
   });
 
-  test('asks again if a change is refused meanwhile, and then discards it with her drafts', async () => {
-    const drafts = { command: ({ text }: { readonly text: string }) => text };
+  test('saves or refuses each change that another tab submits during the switch', fullTier, async () => {
+    const { tabs, track, ann, cy, view, pages } = await opened('personal');
+    const before = idOf(cy);
+    const tab = track({ group: await cy.openTab(1) }, { drafts }, pages);
+    await tab.shows(useAsBen);
+    const accepted: string[] = [];
+    const submit = (court: string): void => {
+      if (tab.sync.submit(court).error === undefined) accepted.push(`${court} ${before}`);
+    };
+    // The last moment: the switch has checked everything, and the removal is on its way.
+    const { users } = cy.group;
+    const remove = users.removeDevice.bind(users);
+    vi.spyOn(users, 'removeDevice').mockImplementation((...given) => {
+      const removed = remove(...given);
+      submit('late');
+      tab.sync.draft('court').type('late');
+      return removed;
+    });
+    tab.page.clock.after(1, () => submit('early'));
+    expect(await view.press(useAsBen)).toBeUndefined();
+    await tabs.pass(2000);
+    expect([ann.group.state, accepted]).toEqual([[`early ${before}`], [`early ${before}`]]);
+    tab.sync.draft('court').type('later');
+    expect(tab.sync.draft('court').getSnapshot()).toBeUndefined();
+  });
+
+  test.each(['has an edited field', 'has an unstored draft', 'does not answer'])(
+    'does not switch while another tab %s',
+    fullTier,
+    async (problem) => {
+      const { track, cy, view, pages } = await opened('personal');
+      const tab = track({ group: await cy.openTab(1) }, { drafts }, pages);
+      const idle = track({ group: await cy.openTab(2) }, {}, pages);
+      await idle.shows(useAsBen);
+      pages.losesBroadcasts = problem === 'does not answer';
+      pages.isStorageFull = problem === 'has an unstored draft';
+      if (pages.isStorageFull) tab.sync.draft('court').type('half typed');
+      if (problem === 'has an edited field') tab.page.setEditedFields(1);
+      expect(await view.press(useAsBen)).toContain('another tab');
+      await idle.shows('All changes are saved');
+      expect([view, tab, idle].map(({ sync }, i) => sync.submit(`court${i}`).error)).toEqual([
+        undefined,
+        undefined,
+        undefined,
+      ]);
+    },
+  );
+
+  describe.each(['personal', 'device'] as const)('a crash in a switch by %s link', (kind) => {
+    test.each(['begun', 'discarded', 'proposed', 'removed', 'stopped', 'enrolled'] as const)(
+      'leaves none of her work to him: %s',
+      fullTier,
+      async (step) => {
+        const { tabs, track, ann, ben, cy, view, pages } = await opened(kind, { drafts });
+        const { group } = cy;
+        const { id, device } = group.me ?? expect.fail();
+        void ann.group.propose('one');
+        view.sync.submit('one');
+        view.sync.submit('two');
+        await tabs.pass(2000);
+        view.sync.draft('court').type('half typed');
+        const hasDraft = (): boolean => JSON.stringify([...pages.stored]).includes('half typed');
+        const listedAs = () => ann.group.users.list.find(({ devices }) => JSON.stringify(devices).includes(device))?.id;
+        const removal = vi.spyOn(group.users, 'removeDevice');
+        const isReached = {
+          begun: () => true,
+          discarded: () => !hasDraft(),
+          proposed: () => removal.mock.calls.length > 0,
+          removed: () => listedAs() !== id,
+          stopped: () => group.status().stopped !== null,
+          enrolled: () => listedAs() === idOf(ben),
+        };
+        void noticesOf(view)[0]?.actions[0]?.run();
+        await tabs.until(isReached[step], step, 0.5);
+        view.page.crash();
+        cy.leave();
+
+        // A browser that has missed its removal learns of it at the first opening.
+        for (let openings = 0; openings < 2; openings++) {
+          await cy.open();
+          await tabs.pass(5000);
+        }
+        if (idOf(cy) === id) {
+          const again = track(cy, { drafts }, pages);
+          await tabs.pass(2000);
+          expect(await again.press(useAsBen)).toBeUndefined();
+          await cy.open();
+        }
+        await track(cy, { drafts }, pages).shows('All changes are saved');
+        await cy.write('three');
+        expect(hasDraft()).toBe(false);
+        expect(cy.group.state).toEqual([`one ${idOf(ann)}`, `two ${id}`, `three ${idOf(ben)}`]);
+      },
+    );
+  });
+
+  test('switches in a hosted group while only the server is online', fullTier, async () => {
+    const cluster = await openCluster({ machine, hosted: true });
+    const [ann = expect.fail(), ben = expect.fail(), cy = expect.fail()] = cluster.members;
+    const [his, hers] = [idOf(ben), idOf(cy)];
+    const link = ben.group.users.linkDevice();
+    await cluster.advance(2000);
+    for (const member of [ann, ben]) await member.close();
+    await cy.join(await link);
+    await cluster.advance(5000);
+    const reopen = vi.fn();
+    const sync = trackSync(cy.group, { people: true, reopen });
+    sync.submit('one');
+    const switched = noticesOf({ sync })[0]?.actions[0]?.run();
+    await cluster.advance(20_000);
+    expect([await switched, reopen.mock.calls.length]).toEqual([undefined, 1]);
+    await cy.join(await link);
+    await cy.propose('two');
+    expect(cy.group.state).toEqual([`one ${hers}`, `two ${his}`]);
+    await cluster.close();
+  });
+
+  test('asks again if a change is refused meanwhile, and then discards it with her drafts', fullTier, async () => {
     const { ann, ben, cy, view, pages, track } = await opened('device', { drafts });
     void ann.group.propose('one');
     view.sync.submit('one');
@@ -209,16 +356,20 @@ describe("another user's link", () => {
     expect(idOf(cy)).toBe(idOf(ben));
   });
 
-  test.each(['personal', 'device'] as const)('keeps her identity if the %s link ends while she reads', async (kind) => {
-    const { tabs, linkOf, ben, cy, view } = await opened(kind);
-    const before = idOf(cy);
-    const action = noticesOf(view)[0]?.actions[0] ?? expect.fail();
-    await linkOf(ben, kind);
-    expect(await tabs.outcome(action.run())).toContain('nothing was switched');
-    expect([idOf(cy), view.buttons]).toEqual([before, ['Dismiss']]);
-  });
+  test.each(['personal', 'device'] as const)(
+    'keeps her identity if the %s link ends while she reads',
+    fullTier,
+    async (kind) => {
+      const { tabs, linkOf, ben, cy, view } = await opened(kind);
+      const before = idOf(cy);
+      const action = noticesOf(view)[0]?.actions[0] ?? expect.fail();
+      await linkOf(ben, kind);
+      expect(await tabs.outcome(action.run())).toContain('nothing was switched');
+      expect([idOf(cy), view.buttons]).toEqual([before, ['Dismiss']]);
+    },
+  );
 
-  test('keeps her identity if nobody could admit the browser again', async () => {
+  test('keeps her identity if nobody could admit the browser again', fullTier, async () => {
     const { tabs, ann, ben, cy, view } = await opened('personal');
     await tabs.pass(15_000);
     for (const user of [ben, ann]) {
@@ -229,7 +380,7 @@ describe("another user's link", () => {
     await cy.write('one');
   });
 
-  test('never removes an only owner', async () => {
+  test('never removes an only owner', fullTier, async () => {
     const { join, linkOf, track, ann } = await club();
     const ben = await join('Ben');
     await linkOf(ann, 'personal');
@@ -258,7 +409,7 @@ test.each([
   { people: true, hasLink: false, buttons: ['Copy to a new list'] },
   { people: true, hasLink: true, buttons: [] },
   { people: false, hasLink: false, buttons: [] },
-])('members who wait for a lost owner: %o', async ({ people, hasLink, buttons }) => {
+])('members who wait for a lost owner: %o', fullTier, async ({ people, hasLink, buttons }) => {
   const { tabs, join, track, linkOf, ann } = await club();
   const ben = await join('Ben');
   if (hasLink) await linkOf(ann, 'personal');
@@ -275,11 +426,11 @@ test.each([
   expect(copy.mock.calls).toEqual(buttons.map(() => [ben.group.state]));
 });
 
-test(
-  'a writer can take over only while something waits for an owner who has been absent for 30 days',
+test.each([{ hosted: false }, { hosted: true }])(
+  'a writer can take over only while something waits for an owner who has been absent for 30 days: %o',
   fullTier,
-  async () => {
-    const cluster = await openCluster({ machine });
+  async ({ hosted }) => {
+    const cluster = await openCluster({ machine, hosted });
     const [ann = expect.fail(), ben = expect.fail(), cy = expect.fail()] = cluster.members;
     const next = defineMachine({ ...rules, version: 2, previous: machine, migrate: (state) => state });
     await ann.propose('one');
@@ -299,6 +450,7 @@ test(
     const alone = offer.run();
     await cluster.advance(2000);
     expect(await alone).toContain('could not be confirmed');
+    if (hosted) await cluster.server.jumpClock(31 * dayMs);
     await cy.jumpClock(31 * dayMs);
     await cluster.advance(10_000);
     void offer.run();
