@@ -17,15 +17,15 @@ import { tableOf } from '../member/access-policy.ts';
 import type { ReplicaView } from '../replica-view.ts';
 import type { AccessTable } from '../table/access-table.ts';
 import { encodeOperation } from '../table/operations.ts';
-import { browserToDrop, enrolment, isLink, maxEnrolmentAttempts, mayHaveLink } from './link-devices.ts';
+import { browserToDrop, enrolment, isLink, maxEnrolmentAttempts, mayHaveLink, otherWriters } from './link-devices.ts';
 
-/** Returns the last index that a member on another host is known to store. */
-function replicatedIndex({ member, device }: ReplicaView): Index {
+/** Returns the last index that one of the other `writers` is known to store. */
+function replicatedIndex({ member }: ReplicaView, writers: readonly HostId[]): Index {
   const { leader, commit, configuration, progress } = member.components.raft.status();
-  const isOwn = (id: NodeId): boolean => hostOf(id) === device;
-  const neededOthers = commit >= configuration.version && !isQuorum(configuration, isOwn);
-  if (neededOthers || (leader !== null && !isOwn(leader))) return commit;
-  return Math.max(0, ...[...progress].map(([id, { match }]) => (isOwn(id) ? 0 : match)));
+  const counts = (id: NodeId): boolean => writers.includes(hostOf(id));
+  const neededOthers = commit >= configuration.version && !isQuorum(configuration, (id) => !counts(id));
+  if (neededOthers || (leader !== null && counts(leader))) return commit;
+  return Math.max(0, ...[...progress].map(([id, { match }]) => (counts(id) ? match : 0)));
 }
 
 /** Joins the results of consecutive removals. The later one has also ended the replacements of the earlier one. */
@@ -53,13 +53,14 @@ export class GroupPersonalLinks extends Opaque implements PersonalLinks {
     const table = tableOf(member);
     const browsers = new Set([this.#replica.device, ...membersOf(member.configuration).map(hostOf)]);
     const links = table === null ? [] : [...table.devices].filter(([id]) => isLink(table, id) && !browsers.has(id));
+    const writers = table === null || links.length === 0 ? [] : otherWriters(table, this.#replica.device);
     // The evidence goes with the leader, but the other member's copy stays.
     const known = new Set(this.#list.filter(({ isReplicated }) => isReplicated).map(({ device }) => device));
-    const replicated = links.every(([id]) => known.has(id)) ? 0 : replicatedIndex(this.#replica);
+    const replicated = links.every(([id]) => known.has(id)) ? 0 : replicatedIndex(this.#replica, writers);
     const list = links.map(([device, { user, since }]) => ({
       device,
       user,
-      isReplicated: known.has(device) || since <= replicated,
+      isReplicated: writers.length > 0 && (known.has(device) || since <= replicated),
     }));
     if (JSON.stringify(list) !== JSON.stringify(this.#list)) this.#list = list;
     return this.#list;
