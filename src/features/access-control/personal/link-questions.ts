@@ -4,11 +4,12 @@ import type { ConfirmLink, LinkQuestion } from '../../../group/personal-links.ts
 
 export type Question = Omit<LinkQuestion, 'signal'>;
 
-export function enrolQuestion(user: Question['user'], dropsBrowser: boolean): Question {
+export function enrolQuestion(user: Question['user'], dropsBrowser: boolean, wasRemoved: boolean): Question {
   const name = user.name === '' ? "this link's user" : user.name;
   const paragraphs = [
     'Continue only if this is your own personal link. Anyone who uses this browser can then act as you.',
   ];
+  if (wasRemoved) paragraphs.push('This browser was removed earlier. Any changes that it had not saved are discarded.');
   if (dropsBrowser) {
     paragraphs.push('You have too many devices, so an old one is removed. That also ends all shared invite links.');
   }
