@@ -35,6 +35,14 @@ test('refuses `hosted` together with `server`', async () => {
   });
 });
 
+test('an account gets no personal link', async () => {
+  const cluster = await openCluster({ machine, server: true, users: ['ann'] });
+  const { group } = cluster.members[0] ?? expect.fail();
+  const refusal = { code: 'NOT_ALLOWED', message: expect.stringContaining('has no personal link') as unknown };
+  await expect(cluster.wait(personalLinks(group).create())).rejects.toMatchObject(refusal);
+  expect(group.users.list.find(({ id }) => id === group.me?.id)?.devices).toEqual([group.me?.device]);
+});
+
 test('a damaged link leaves the page open', async () => {
   const { c } = await openClub({});
   await expect(c.join('nonsense')).rejects.toMatchObject({ code: 'INVALID_INVITE' });

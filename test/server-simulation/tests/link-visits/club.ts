@@ -100,9 +100,9 @@ export class Club {
       : new PlainSignaling(network);
   }
 
-  /** Opens a page in a new browser. */
-  async page(): Promise<Page> {
-    return new Page(new KeepingBrowser('browser', await makeIdentity(), this.#server, this.#webRtc, true));
+  /** Opens a page in a new browser. A plain `Browser` cannot store kept changes. */
+  async page(Kind: typeof Browser = KeepingBrowser): Promise<Page> {
+    return new Page(new Kind('browser', await makeIdentity(), this.#server, this.#webRtc, true));
   }
 
   async join(invite: string, options?: JoinOptions): Promise<Page> {

@@ -3,8 +3,10 @@ import assert from 'node:assert/strict';
 import { inspect } from 'node:util';
 import { type LinkQuestion, personalLinks } from '../../../../src/group/personal-links.ts';
 import { decodeInvite } from '../../../../src/identity/invite.ts';
+import { exportCustom } from '../../../../src/storage/custom-inspection.ts';
 import { loadFrom } from '../../../../src/storage/storage.ts';
 import { KeptDatabase } from '../../../sync/kept-database.ts';
+import { Browser } from '../../browser.ts';
 import { type Club, type JoinOptions, Page } from './club.ts';
 
 type Stories = Readonly<Record<string, (club: Club) => Promise<void>>>;
@@ -112,15 +114,18 @@ export const stories: Stories = {
     assert.equal(await (await ben.join(ofAnn.link)).write('a'), ann.me.id);
   },
 
-  async 'a browser that was removed while closed learns of that, and then returns'(club) {
+  async 'a browser that was removed while closed returns at the first opening'(club) {
     const ann = await club.found();
     const { link } = await ann.createLink();
     const phone = await club.join(link);
-    await club.leave(phone);
-    await ann.call(({ users }) => users.removeDevice(phone.me.device));
-    const found = await new Page(phone.browser).join(link);
-    await club.until(() => found.group.status().stopped?.code === 'REMOVED');
-    assert.equal(await (await found.join(link)).write('a'), ann.me.id);
+    let pages = [phone];
+    for (const tabs of [[{}], [{ immediate: true }, {}]]) {
+      for (const page of pages) await club.leave(page);
+      await ann.call(({ users }) => users.removeDevice(phone.me.device));
+      pages = await Promise.all(tabs.map((options) => new Page(phone.browser).join(link, options)));
+      for (const page of pages) assert.equal(await page.write('a'), ann.me.id);
+      assert.equal(ann.devices.length, 3);
+    }
   },
 
   async 'concurrent replacements leave one link'(club) {
@@ -188,7 +193,7 @@ export const stories: Stories = {
     );
   },
 
-  async 'the key is in no store, log, trace or diagnosis'(club) {
+  async 'the key is in no store, export, log, trace or diagnosis'(club) {
     const seen: unknown[] = [];
     const note = (...values: unknown[]): void => void seen.push(values);
     const ann = await club.found();
@@ -207,7 +212,10 @@ export const stories: Stories = {
       await page.close();
       note(await databaseOf(page).groups());
       const stored = await loadFrom(databaseOf(page).storage(group.id));
-      bytes.push(...(stored?.entries ?? []).map(({ data }) => data));
+      const file = [];
+      for await (const chunk of exportCustom(databaseOf(page), group.id)) file.push(chunk);
+      assert.ok(Buffer.concat(file).includes('a visible text'));
+      bytes.push(...file, ...(stored?.entries ?? []).map(({ data }) => data));
     }
     const all = Buffer.concat([...bytes, Buffer.from(inspect(seen, { depth: null, maxArrayLength: null }))]);
     const { personalKey = '', access } = decodeInvite(link);
@@ -230,6 +238,56 @@ export const storiesWithoutServer: Stories = {
     ann.group.on('status', () => reported.push(isReplicated(ann)));
     await club.join(ann.group.invite);
     await club.until(() => reported.includes(true) && isReplicated(tab) === true);
+  },
+
+  async 'the copy of a reader does not make a link replicated'(club) {
+    const ann = await club.found();
+    const ben = await club.join(ann.group.readOnlyInvite);
+    const { device } = await ann.createLink();
+    for (const role of ['reader', 'editor', 'reader']) {
+      await ann.call(({ users }) => users.setRole(ben.me.id, role));
+      await club.scheduler.sleep(20_000);
+      assert.deepEqual(linksOf(ben), [device]);
+      assert.equal(personalLinks(ann.group).list[0]?.isReplicated, role === 'editor');
+    }
+    await club.leave(await club.join(ann.group.invite));
+    await ann.createLink();
+    await club.scheduler.sleep(20_000);
+    assert.equal(personalLinks(ann.group).list[0]?.isReplicated, false);
+  },
+
+  async 'a stored browser opens alone, and reports the commands that a removal has failed'(club) {
+    const ann = await club.found();
+    const { link } = await ann.createLink();
+    const phone = await club.join(link);
+    await club.leave(phone);
+    await ann.call(({ users }) => users.removeDevice(phone.me.device));
+    await club.leave(ann);
+    const alone = await new Page(phone.browser).join(link, unasked);
+    alone.write('queued').catch(() => undefined);
+    await club.scheduler.sleep(1000);
+    await club.leave(alone);
+    await new Page(ann.browser).join(link, unasked);
+    const found = await new Page(phone.browser).join(link, {
+      confirmLink: ({ paragraphs }) => paragraphs.some((text) => text.includes('not saved are discarded')),
+    });
+    await assert.rejects(Promise.all(found.group.restored.map(({ settled }) => settled)), { code: 'REMOVED' });
+    await found.write('after');
+    assert.deepEqual(found.group.state, { after: ann.me.id });
+  },
+
+  async 'a store that cannot keep its queued commands refuses the link, and loses none'(club) {
+    const { ann, link, invite } = await withoutQuorum(club);
+    const stranger = await (await club.page(Browser)).join(invite, { immediate: true });
+    stranger.write('early').catch(() => undefined);
+    await club.scheduler.sleep(1000);
+    await club.leave(stranger);
+    const back = await new Page(ann.browser).join(invite);
+    const page = new Page(stranger.browser);
+    await assert.rejects(page.join(link), { code: 'NOT_ALLOWED', message: /queued commands/ });
+    assert.equal(back.devices.length, 2);
+    await (await page.join(invite)).write('after');
+    assert.equal(page.group.state.early, page.me.id);
   },
 
   async 'a declined recovery waits for the quorum'(club) {
