@@ -11,7 +11,7 @@ export interface PersonalLinkEntry {
   /** The link's entry in `UserEntry.devices`. `users.removeDevice` ends the link. */
   readonly device: HostId;
   readonly user: PersonId;
-  /** Whether another browser or the server is known to store the link's entry, so that it outlives this browser. */
+  /** Whether the server or another browser with write access is known to store the link's entry. */
   readonly isReplicated: boolean;
 }
 

@@ -205,7 +205,7 @@ function englishTexts(noun: string): AllTexts {
     noLink: `A personal link gets you back into this ${noun} as yourself, for example on a new phone.`,
     saveLink: `This is your personal link. It is shown only now, so save it outside this device, for example in a password manager. ${warning}`,
     linkUnconfirmed: `Do you still have your personal link? You need it to get back into this ${noun} if you lose this device.`,
-    linkUnreplicated: `Your personal link cannot get you back in yet, because only this browser knows of it. Have the ${noun} open while another member or device is online.`,
+    linkUnreplicated: `Your personal link cannot get you back in yet, because only this browser knows of it. People who can only view do not count. Have the ${noun} open while another device that can make changes is online.`,
     linkSafe: 'Your personal link is ready. Replace it if you have lost it, or if somebody else has seen it.',
     createLink: 'Create my link',
     replaceLink: (isOwner) => [

@@ -33,7 +33,7 @@ function DeviceList() {
   function describe(device: HostId) {
     const link = links.find((entry) => entry.device === device);
     if (link)
-      return ['Personal link', link.isReplicated ? 'Ready to use' : 'Works once another member has been online'];
+      return ['Personal link', link.isReplicated ? 'Ready to use' : 'Works once another writer has been online'];
     return [device === me?.device ? 'This browser' : 'Another browser', `ID ${device.slice(0, 6)}`];
   }
 
