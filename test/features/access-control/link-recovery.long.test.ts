@@ -241,6 +241,24 @@ describe('P50 a removal that the recovery has undone', () => {
     expect(namesAt(phone)).toEqual(['Ann', 'Ben']);
   });
 
+  test('covers the new devices of a user whose first device was removed earlier', async () => {
+    const first = await openClub();
+    const { club, ben, phone } = first;
+    const di = await club.device('Di');
+    await di.open(await club.outcome(first.di.group.users.linkDevice()));
+    await di.sees('first');
+    await club.outcome(di.group.users.removeDevice(first.di.database.host));
+    const scene = { ...first, di };
+    await recoverFromDi(scene, removeDi(scene));
+    const tablet = await club.device('Di');
+    await tablet.open(await club.outcome(di.group.users.linkDevice()));
+    await tablet.sees('recovered');
+    await ben.open();
+    await ben.sees('recovered');
+    await club.pass(15_000);
+    expect([phone, di, tablet].map((other) => isConnected(other, ben))).toEqual([true, false, false]);
+  });
+
   test('is repeated by an owner while the removed user leads', async () => {
     const scene = await openClub();
     const { club, ann, ben, di, phone } = scene;
