@@ -89,6 +89,8 @@ export interface OwnerFacts {
   readonly owners: readonly PersonId[];
   /** The owners for whom a further device drops an earlier one, which ends the group's invites. */
   readonly atDeviceLimit: readonly PersonId[];
+  /** Whether another browser or a server may write, so that the group can outlive this browser. */
+  readonly hasOtherWriter: boolean;
   /** Whether this user may call `users.takeOver`, judging by the group time or by this device's date. */
   readonly mayTakeOver: boolean;
 }

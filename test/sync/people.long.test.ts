@@ -118,6 +118,19 @@ describe('an only owner', () => {
     expect((await join('Ben', invite)).group.me?.role).toBe('editor');
   });
 
+  test('is reminded again once no other writer has her link', fullTier, async () => {
+    const { tabs, join, track, ann } = await club();
+    const ben = await join('Ben');
+    await ben.write('one');
+    const view = track(ann);
+    await view.shows('Create my link');
+    for (const button of ['Create my link', 'I have saved it']) await view.press(button);
+    await tabs.pass(2000);
+    expect(noticesOf(view)).toEqual([]);
+    await tabs.outcome(ann.group.users.remove(idOf(ben)));
+    await view.shows('Later');
+  });
+
   test('is not asked for the link by which she has returned, even after a reload', fullTier, async () => {
     const { tabs, join, track, linkOf, ann } = await club();
     await ann.write('one');

@@ -3,6 +3,7 @@ import type { OwnerFacts } from '../../../group/personal-links.ts';
 import type { FeatureContext } from '../../../host/feature-context.ts';
 import { tableOf } from '../member/access-policy.ts';
 import { tableLimits } from '../table/operations.ts';
+import { otherWriters } from './link-devices.ts';
 
 /** Returns null unless the group lists this browser and belongs to its users, rather than to a backend. */
 export function ownerFacts({ replicas, platform }: FeatureContext): OwnerFacts | null {
@@ -18,6 +19,7 @@ export function ownerFacts({ replicas, platform }: FeatureContext): OwnerFacts |
   return {
     owners: owners.filter((owner) => !table.isServer(owner)).map(({ id }) => id),
     atDeviceLimit: owners.map(({ id }) => id).filter((id) => table.devicesOf(id).length >= tableLimits.devicesOfUser),
+    hasOtherWriter: otherWriters(table, platform.database.host).length > 0,
     mayTakeOver: me.role !== 'owner' && table.rules.mayTakeOver({ role: me.role, silentMs }),
   };
 }
