@@ -97,8 +97,10 @@ function placeholdersOf({ name, code }: Block): string {
       .filter(([constant]) => !code.includes(`const ${constant} `))
       .map(([constant, type]) => `declare const ${constant}: ${type};`)
       .join(' ');
-  if (name.includes('sync-status.md')) return `interface Guest { id: string; name: string } ${declare(guestList)}`;
+  const hasGuests = name.includes('sync-status') || (name.includes('forms.md') && code.includes('guests'));
+  if (hasGuests) return `interface Guest { id: string; name: string } ${declare(guestList)}`;
   if (name.includes('forms.md')) return `${bookingTypes} ${declare(bookings)}`;
+  if (name.includes('personal-links.md')) return declare({ element: 'HTMLElement' });
   return '';
 }
 
