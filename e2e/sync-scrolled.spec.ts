@@ -11,7 +11,7 @@ const stylesheets = {
   'examples/auction/src/app.html': styleElement,
   'examples/svelte/index.html': styleElement,
   'examples/vue/index.html': styleElement,
-  'docs/guides/sync-status.md': /(?<=```css)[^`]*sticky[^`]*/,
+  'docs/guides/sync-status-details.md': /(?<=```css)[^`]*sticky[^`]*/,
 };
 
 /** Runs in the page. Whether an element is on the screen, and nothing covers its middle. */

@@ -44,7 +44,7 @@ const lookUpChapters = [
   chapter('Build the page', [
     'tutorial',
     ...guides('forms', 'vue-and-svelte', 'angular', 'routing', 'rooms', 'access-control', 'personal-links'),
-    ...guides('presence', 'connection-status'),
+    ...guides('sync-status-details', 'presence', 'connection-status'),
   ]),
   chapter('Keep and recover data', guides('persistence', 'multi-tab', 'history', 'recovery')),
   chapter('Test and debug', guides('development', 'testing', 'observability')),
