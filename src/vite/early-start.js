@@ -11,7 +11,13 @@
     const early = { socket, events: [] };
     globalThis[key] = early;
     socket.onmessage = (event) => early.events.push(event);
-    const closeIfUnused = () => globalThis[key] === early && socket.close();
+    // The socket has sent the cookies of the user who signs out, so the next user must not get it.
+    const signOuts = new BroadcastChannel('flotilla.sign-out');
+    const closeIfUnused = () => {
+      signOuts.close();
+      if (globalThis[key] === early) socket.close();
+    };
+    signOuts.onmessage = closeIfUnused;
     setTimeout(closeIfUnused, unusedMs);
     for (const event of ['pagehide', 'offline']) addEventListener(event, closeIfUnused);
   };
