@@ -34,7 +34,6 @@ const readersFiles: Readonly<Record<string, readonly string[]>> = {
     'waiting-changes.tsx',
     'use-changes.ts',
   ],
-  'docs/guides/sync-status.md': ['src/rules.ts'],
   'CHANGELOG.md': ['src/lost-work.tsx'],
 };
 
