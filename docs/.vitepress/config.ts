@@ -43,11 +43,11 @@ const lookUpChapters = [
   chapter('Write the reducer', guides('determinism', 'large-state', 'scheduled-commands', 'recipes')),
   chapter('Build the page', [
     'tutorial',
-    ...guides('forms', 'vue-and-svelte', 'angular', 'routing', 'rooms', 'access-control', 'personal-links'),
-    ...guides('sync-status-details', 'presence', 'connection-status'),
+    ...guides('forms', 'vue-and-svelte', 'angular', 'presence', 'sync-status-details', 'connection-status'),
   ]),
+  chapter('Let users join', guides('routing', 'rooms', 'access-control', 'personal-links')),
   chapter('Keep and recover data', guides('persistence', 'multi-tab', 'history', 'recovery')),
-  chapter('Test and debug', guides('development', 'testing', 'observability')),
+  chapter('Test and debug', guides('vite', 'development', 'testing', 'observability')),
   chapter('Teaching', ['teaching', 'guides/linearizability']),
   chapter('Deploy', [
     'guides/signaling-worker',
@@ -63,7 +63,7 @@ const lookUpChapters = [
     'self-hosting',
     'guides/moving',
     'full-stack',
-    ...guides('backend', 'vite', 'accounts', 'change-feed', 'postgresql', 'edge'),
+    ...guides('backend', 'accounts', 'change-feed', 'postgresql', 'edge'),
   ]),
   chapter('Reference', ['api', 'errors', 'glossary', 'changelog']),
   chapter('Raft controls', guides('tuning', 'persistent-machines', 'custom-storage', 'custom-transport')),
