@@ -17,20 +17,20 @@ export interface LinkEnvironment {
   random(): number;
 }
 
-/** A packet is dropped if it would wait longer than this for a limited link. */
-const maxQueueMs = 300;
-
 export class AccessLink {
   conditions: LinkConditions = { delayMs: 0, loss: 0, kbitPerSecond: null };
   /** The bytes of all packets that entered the link, including the dropped ones. */
   bytes = 0;
   readonly #environment: LinkEnvironment;
+  readonly #maxQueueMs: number;
   readonly #inFlight = new Queue<{ readonly due: number; readonly deliver: () => void }>();
   #busyUntil = 0;
   #isTimerSet = false;
 
-  constructor(environment: LinkEnvironment) {
+  /** @param maxQueueMs a packet is dropped if it would wait longer than this for a limited link */
+  constructor(environment: LinkEnvironment, maxQueueMs = 300) {
     this.#environment = environment;
+    this.#maxQueueMs = maxQueueMs;
   }
 
   /** Calls `deliver` when a packet of this size has crossed the link, unless it is dropped. Preserves the order. */
@@ -38,7 +38,7 @@ export class AccessLink {
     const { delayMs, loss, kbitPerSecond } = this.conditions;
     const now = this.#environment.now();
     this.bytes += bytes;
-    if (this.#environment.random() < loss || this.#busyUntil - now > maxQueueMs) return;
+    if (this.#environment.random() < loss || this.#busyUntil - now > this.#maxQueueMs) return;
     this.#busyUntil = Math.max(now, this.#busyUntil) + (kbitPerSecond === null ? 0 : (8 * bytes) / kbitPerSecond);
     this.#inFlight.push({ due: this.#busyUntil + delayMs, deliver });
     if (!this.#isTimerSet) this.#deliverDue();

@@ -1,8 +1,6 @@
 /** Starts the servers of the WAN rig, each as a process in its site. All of them except coturn use TLS. */
-import { execFileSync } from 'node:child_process';
-import { createHash, createPublicKey } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createCertificate } from '../certificate.ts';
 import { at } from '../pages.ts';
 import { type Namespaces, typeScriptCommand } from './namespaces.ts';
 import { serverAddress, turnAddress } from './network.ts';
@@ -26,14 +24,10 @@ export class WanServers {
 
   constructor(namespaces: Namespaces) {
     this.#namespaces = namespaces;
-    this.#certificate = join(namespaces.directory, 'cert.pem');
-    this.#key = join(namespaces.directory, 'key.pem');
-    const request = `req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -subj /CN=${serverAddress}`;
-    execFileSync('openssl', [...request.split(' '), '-keyout', this.#key, '-out', this.#certificate], {
-      stdio: 'pipe',
-    });
-    const publicKey = createPublicKey(readFileSync(this.#key)).export({ type: 'spki', format: 'der' });
-    this.publicKeyHash = createHash('sha256').update(publicKey).digest('base64');
+    const { certificate, key, publicKeyHash } = createCertificate(namespaces.directory, serverAddress);
+    this.#certificate = certificate;
+    this.#key = key;
+    this.publicKeyHash = publicKeyHash;
   }
 
   /** Starts coturn, for `stunServers` and `turnServers`. */
