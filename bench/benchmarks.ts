@@ -5,7 +5,7 @@
  */
 import { missingRequirements } from '../scripts/shared/wan/requirements.ts';
 import type { Measure } from './measure.ts';
-import { missingGo, missingPostgres, missingRegistry, missingWorkerd } from './requirements.ts';
+import { missingForFirstLoad, missingGo, missingPostgres, missingRegistry, missingWorkerd } from './requirements.ts';
 
 export interface Benchmark {
   /** What it measures, for `--help`. */
@@ -59,6 +59,21 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
   startup: {
     about: 'CPU time to open a stored group of 9,000 commands. Baseline: 10 commands',
     load: async () => (await import('./startup.ts')).startup,
+  },
+  'first-load hosted': {
+    about: 'First and later visits to the hosted React template on a mobile network. Baseline: y-websocket',
+    missing: missingForFirstLoad,
+    load: async () => (await import('./first-load/first-load.ts')).hosted,
+  },
+  'first-load p2p': {
+    about: 'The same visits without hosting. Baseline: y-webrtc',
+    missing: missingForFirstLoad,
+    load: async () => (await import('./first-load/first-load.ts')).peerToPeer,
+  },
+  'first-load slow-cpu': {
+    about: 'A hosted newcomer whose main thread is four times slower. Baseline: y-websocket',
+    missing: missingForFirstLoad,
+    load: async () => (await import('./first-load/first-load.ts')).slowCpu,
   },
   state: {
     about: 'Time to apply a command to 100 to 10,000 cards. Baseline: the reducer alone',

@@ -1,7 +1,7 @@
 /** Opens real browsers for benchmarks. Each has its profile on disk, so that strict durability reaches the disk. */
 import type { BrowserContext, Page } from 'playwright';
 import type { Plugin } from 'vite';
-import { openBrowser } from '../scripts/shared/chromium.ts';
+import { type ChromiumKind, openBrowser } from '../scripts/shared/chromium.ts';
 import { serve } from '../scripts/shared/pages.ts';
 import { atEnd, step, temporaryFolder } from './watchdog.ts';
 import { watchPages } from './watched-pages.ts';
@@ -23,9 +23,9 @@ const onLoopback = ['--disable-features=WebRtcHideLocalIpsWithMdns', '--allow-lo
  * Opens a browser whose pages are watched. It closes with the benchmark at the latest.
  * @param more additional command-line arguments
  */
-export async function launch(more: readonly string[] = []): Promise<BrowserContext> {
+export async function launch(more: readonly string[] = [], kind: ChromiumKind = 'full'): Promise<BrowserContext> {
   step('Chromium to start');
-  const browser = await openBrowser(temporaryFolder(), { kind: 'full', more: [...onLoopback, ...more] });
+  const browser = await openBrowser(temporaryFolder(), { kind, more: [...onLoopback, ...more] });
   atEnd(() => browser.close());
   await watchPages(browser);
   return browser;

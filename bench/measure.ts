@@ -11,6 +11,7 @@ export interface MeasureOptions {
   readonly seconds: number | undefined;
   readonly sizes: readonly number[] | undefined;
   readonly against: string | undefined;
+  readonly builds: string | undefined;
   readonly quietSeconds: number | undefined;
 }
 

@@ -39,3 +39,9 @@ export function missingWorkerd(): string | null {
     return missing;
   }
 }
+
+export function missingForFirstLoad(): string | null {
+  if (process.platform !== 'linux') return 'It needs Linux, where 127.0.0.2 is a loopback address.';
+  if (spawnSync('openssl', ['version']).status !== 0) return 'It needs OpenSSL (apt-get install openssl).';
+  return missingRegistry() ?? missingWorkerd();
+}

@@ -26,7 +26,7 @@ ${Object.entries(benchmarks)
   .map(([title, { about }]) => `  ${title.padEnd(20)} ${about}`)
   .join('\n')}
 
-Without a case, board, failover and wan run all of their cases. wan needs root.
+Without a case, board, failover, first-load and wan run all of their cases. wan needs root.
 
   --rounds N      Number of repetitions. Each benchmark has its own default
   --rooms N       Rooms in server-load, idle-rooms, capacity and failover overload (default: 100), or hosting (50)
@@ -34,7 +34,8 @@ Without a case, board, failover and wan run all of their cases. wan needs root.
                   cards in board (50,500,5000), or megabytes in traces (50)
   --seconds N     Duration of each phase of page-cpu (default: 60)
   --quiet N       Seconds without a command before page-cpu measures idle pages (default: 70)
-  --against FILE  The dist/flotilla.js of another release, which page-cpu then measures too
+  --against FILE  Another release to measure too: its dist/flotilla.js for page-cpu, or its tarball for first-load
+  --builds DIR    A folder outside the repository in which first-load keeps its builds for later runs
   --smallest      Use the smallest sizes and durations. This only checks that the benchmark works
   --timeout N     Fail if a step takes N seconds longer than planned (default: 120)
   --json          Print one line of JSON for each figure, and nothing else, on standard output
@@ -51,6 +52,7 @@ const given = commandLine(help, {
   seconds: wholeNumber(null),
   quiet: wholeNumber(null, 0),
   against: textOption(null),
+  builds: textOption(null),
   smallest: flagOption,
   timeout: wholeNumber(120, 1, 86_400),
   json: flagOption,
@@ -76,6 +78,7 @@ const options = {
   seconds: given.seconds ?? fewest,
   sizes: given.sizes ?? undefined,
   against: given.against ?? undefined,
+  builds: given.builds ?? undefined,
   quietSeconds: given.quiet ?? undefined,
 };
 

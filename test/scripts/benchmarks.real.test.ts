@@ -15,6 +15,7 @@ const benchmarks = execFileSync(process.execPath, [...command, '--list'], { enco
 const unavailable = 3;
 
 const billed = '{requests,messages,rowsWritten,rowsRead,seconds}';
+const visits = '{paint,creator,newcomer,return,deployed,offline}{,.best}';
 const boardActions = '{leave,open,keystroke,remote-edit,remote-cursor,remote-move,offline-change}';
 
 /** The names of each benchmark's figures. Braces expand as in a shell, and a final `/floor` stands for a baseline. */
@@ -38,6 +39,9 @@ const expected: Readonly<Record<string, readonly string[]>> = {
   storage: ['storage.flush.{1,16,256}.{p50,p99}{,.sqlite}/floor', 'storage.load.100{,.sqlite}/floor'],
   outbox: ['outbox.{first-tab,other-tab}.{strict,relaxed}/floor'],
   startup: ['startup.{plain,signed}/floor'],
+  'first-load hosted': [`first-load.hosted.${visits}/floor`, 'first-load.hosted.{newcomer,deployed}.size/floor'],
+  'first-load p2p': [`first-load.p2p.${visits}/floor`, 'first-load.p2p.{newcomer,deployed}.size/floor'],
+  'first-load slow-cpu': ['first-load.slow-cpu.newcomer{,.best}/floor'],
   state: ['state{,.chromium}.object.{100,1000,10000,1000.grown}/floor', 'state{,.chromium}.table.{100,1000,10000}'],
   optimistic: ['optimistic.{1,10,100}/floor'],
   'board library': ['board.{2,4}.{newcomer.log/floor,newcomer.snapshot/floor,optimistic-read,offline-change/floor}'],
