@@ -72,6 +72,11 @@ test('shares TURN credentials, keeps them while the service fails, and never ser
   expect([await ask(), await ask()]).toEqual([usable, usable]);
   expect(service).toHaveBeenCalledTimes(2);
   expect(log).toHaveBeenLastCalledWith('TURN', expect.stringContaining('401'));
+  // A browser may use a stale list only while its credentials are valid.
+  const caching = async (): Promise<unknown> => (await turn.respond()).headers.get('cache-control');
+  expect(await caching()).toContain('stale-while-revalidate=3600');
+  now = 3 * hourMs;
+  expect(await caching()).toBe('private, max-age=600, stale-while-revalidate=0');
   now = 4 * hourMs - 1;
   expect(await ask()).toEqual([{ urls: 'stun:stun.cloudflare.com:3478' }]);
 
