@@ -80,8 +80,9 @@ test('with WebRTC blocked, the pages work and say that no other device can join 
 
 test('the live view explains its wait for WebRTC, and then falls back @long', async ({ openTab, demo, signaling }) => {
   const page = await openTab('about:blank');
-  // Without a TURN server, this policy leaves no ICE candidate.
+  // Without a TURN server, this policy leaves no ICE candidate. The page's own probe succeeds.
   await page.addInitScript(() => {
+    if (self === top) return;
     globalThis.RTCPeerConnection = new Proxy(RTCPeerConnection, {
       construct: (Connection) => new Connection({ iceServers: [], iceTransportPolicy: 'relay' }),
     });

@@ -191,31 +191,6 @@ test('after random clicks, every wait ends, the page is true, and no boat counts
   await expect(page.locator('#score dd').last()).toHaveText('0');
 });
 
-test('WebRTC that never connects is explained, and the members switch to BroadcastChannel @long', async ({
-  browserContext,
-  demo,
-  signaling,
-}) => {
-  const page = await browserContext.newPage();
-  await page.addInitScript(() => {
-    // Without a TURN server, this policy finds no candidate.
-    globalThis.RTCPeerConnection = class extends RTCPeerConnection {
-      constructor() {
-        super({ iceServers: [], iceTransportPolicy: 'relay' });
-      }
-    };
-  });
-  // In the address at load, `?signaling` would redirect to the visualizer.
-  await page.addInitScript((url) => {
-    if (self !== top) return;
-    document.addEventListener('readystatechange', () => history.replaceState(null, '', `?signaling=${url}`));
-  }, signaling.url);
-  await page.goto(demo);
-  await expect(page.locator('#story')).toContainText('WebRTC has not connected yet');
-  await page.getByRole('button', { name: 'Add a boat' }).click();
-  await expectBoats(page, 3);
-});
-
 test('the story ends at the rules to break, and offers a phone at an address that phones can reach @long', async ({
   browser,
   signaling,

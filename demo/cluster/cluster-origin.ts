@@ -10,7 +10,7 @@ const resets: Readonly<Record<Reset['cause'], string>> = {
     'This cluster is new: the browser did not keep the earlier one. Its site data was cleared, or is full.',
 };
 
-/** Returns the sentences that apply, which stay true for as long as the page runs this cluster. */
+/** Returns the sentences that apply. */
 export function explainOrigin<Member>(cluster: FrameCluster<Member>): readonly string[] {
   const sentences = cluster.reset === null ? [] : [resets[cluster.reset.cause]];
   if (cluster.isOneOfSeveral) {
@@ -19,5 +19,6 @@ export function explainOrigin<Member>(cluster: FrameCluster<Member>): readonly s
   if (cluster.hasOtherSignaling) {
     sentences.push('This cluster is older than the site’s signaling server. Start over to let other devices join.');
   }
+  if (cluster.lacksWebRtc) sentences.push('WebRTC does not connect here, so the members use BroadcastChannel.');
   return sentences;
 }

@@ -7,6 +7,7 @@
 import type { NodeId } from 'flotilla';
 import { hasWebRtc } from '../shared/start-problem.ts';
 import { newStores, storesOfSlot } from './cluster-stores.ts';
+import type { ProbedLinks } from './link-probe.ts';
 import type { ClusterSlot, Reset, SavedCluster } from './saved-cluster.ts';
 
 /** What an open frame gives its page. */
@@ -31,12 +32,10 @@ export type Frame<Member> = { readonly name: string } & (
   | { readonly state: 'failed'; readonly problem: string }
 );
 
-export interface FrameClusterInit {
+export interface FrameClusterInit extends ProbedLinks {
   /** The address of the members' page. */
   readonly page: string;
   readonly slot: ClusterSlot;
-  /** The site's signaling server; null without one. */
-  readonly signaling: string | null;
 }
 
 const names = ['A', 'B', 'C', 'D', 'E'];
@@ -56,7 +55,8 @@ export class FrameCluster<Member> {
   #reset: Reset | null;
   #isResetting = false;
   #haveFramesSeenLock = false;
-  #lacksWebRtc = !hasWebRtc();
+  #lacksWebRtc: boolean;
+  #hasVisitorActed = false;
   /**
    * Makes each address new, so that a frame loads again although only its fragment differs. It also differs between
    * reloads, because `openFromUrl` would reopen the group of an earlier address instead of creating one.
@@ -65,14 +65,20 @@ export class FrameCluster<Member> {
 
   constructor(init: FrameClusterInit) {
     this.#init = init;
+    this.#lacksWebRtc = init.lateWebRtc !== null || !hasWebRtc();
+    this.#watchInput(window);
     document.addEventListener('flotilla-frame', (event) => {
       const { dataset, contentWindow } = event.target as HTMLIFrameElement;
       const { name = '' } = dataset;
-      if (contentWindow !== null) void this.#reloadIfCleared(contentWindow);
+      if (contentWindow !== null) {
+        this.#watchInput(contentWindow);
+        void this.#reloadIfCleared(contentWindow);
+      }
       this.#receive(name, (event as CustomEvent<FrameMessage<Member>>).detail);
     });
     this.#reset = init.slot.reset;
     this.#start(init.slot.saved);
+    void this.#adoptLateWebRtc();
   }
 
   readonly subscribe = (listener: () => void): (() => void) => {
@@ -224,10 +230,37 @@ export class FrameCluster<Member> {
     if (name !== undefined) this.#set([...this.#frames, this.#opening(name)]);
   }
 
-  /** Reloads the frames with BroadcastChannel links, for a browser whose WebRTC cannot reach its own computer. */
+  /** Reloads the frames with BroadcastChannel links, for members that WebRTC does not connect. */
   avoidWebRtc(): void {
     if (!this.usesWebRtc) return;
     this.#lacksWebRtc = true;
+    this.#reloadFrames();
+  }
+
+  /** Returns to WebRTC if it was only slow. Members that the visitor already uses keep their links. */
+  async #adoptLateWebRtc(): Promise<void> {
+    if ((await this.#init.lateWebRtc) !== true) return;
+    // Reloading the frame that is creating the group would create a second one.
+    while (this.#saved === null) await this.#nextChange();
+    this.#lacksWebRtc = false;
+    if (this.usesWebRtc && !this.#hasVisitorActed) this.#reloadFrames();
+    else this.#set([...this.#frames]);
+  }
+
+  #nextChange(): Promise<void> {
+    return new Promise((resolve) => {
+      const unsubscribe = this.subscribe(() => {
+        unsubscribe();
+        resolve();
+      });
+    });
+  }
+
+  #watchInput(view: Window): void {
+    for (const type of ['click', 'keydown']) view.addEventListener(type, () => (this.#hasVisitorActed = true), true);
+  }
+
+  #reloadFrames(): void {
     this.#set(this.#frames.map((frame) => ('src' in frame ? this.#opening(frame.name) : frame)));
   }
 }

@@ -1,10 +1,9 @@
 import { useEffect, useState } from 'react';
 import type { Frame, FrameCluster } from './frame-cluster.ts';
+import { webRtcTimeoutMs } from './link-probe.ts';
 import { missingQuorum } from './quorum.ts';
 import type { TraceCollector } from './trace-collector.ts';
 
-/** How long the frames may stay without any link before they stop trying WebRTC. */
-const webRtcTimeoutMs = 15_000;
 /** A usual start takes less, and needs no explanation. */
 const explainAfterMs = 4000;
 
@@ -12,7 +11,10 @@ const explanation =
   'WebRTC has not connected yet; a VPN or a browser setting may block it. ' +
   'If that lasts, the members switch to BroadcastChannel in a few seconds.';
 
-/** Switches a cluster to BroadcastChannel if WebRTC does not connect. Returns a sentence to show during the wait. */
+/**
+ * Switches a cluster to BroadcastChannel if its members do not connect although `probeLinks` did. Returns a sentence to
+ * show during the wait.
+ */
 export function useLinkFallback<Member>(
   cluster: FrameCluster<Member>,
   frames: readonly Frame<Member>[],

@@ -3,12 +3,12 @@ import { type ReactElement, useCallback, useEffect, useState, useSyncExternalSto
 import { createPortal } from 'react-dom';
 import { explainOrigin } from '../cluster/cluster-origin.ts';
 import { FrameCluster } from '../cluster/frame-cluster.ts';
+import type { ProbedLinks } from '../cluster/link-probe.ts';
 import { claimSlot } from '../cluster/saved-cluster.ts';
 import { useLinkFallback } from '../cluster/use-link-fallback.ts';
 import { usePhonesCanJoin } from '../cluster/use-phones.ts';
 import { useRedrawing } from '../cluster/use-redrawing.ts';
 import type { BoatMember } from '../live-example/view.ts';
-import { reachableSignaling } from '../shared/signaling-probe.ts';
 import { createTranslatableRoot } from '../shared/translatable-root.ts';
 import { firstNote } from './boat-journal.ts';
 import { Challenge } from './challenge.ts';
@@ -23,9 +23,9 @@ type Cluster = FrameCluster<BoatMember>;
 /** How long the page waits for its members before it offers to start over. */
 const patienceMs = 30_000;
 
-export async function showCluster(place: Element, scorePlace: Element): Promise<void> {
-  const [slot, signaling] = await Promise.all([claimSlot('boats'), reachableSignaling()]);
-  const cluster: Cluster = new FrameCluster({ page: 'live-example/', slot, signaling });
+export async function showCluster(place: Element, scorePlace: Element, probing: Promise<ProbedLinks>): Promise<void> {
+  const [slot, links] = await Promise.all([claimSlot('boats'), probing]);
+  const cluster: Cluster = new FrameCluster({ page: 'live-example/', slot, ...links });
   createTranslatableRoot(place).render(<BoatCluster {...{ cluster, scorePlace }} />);
 }
 

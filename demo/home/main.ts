@@ -1,4 +1,6 @@
 /** The landing page. Its text and layout are static, and the cluster loads afterwards. */
+import { probeLinks } from '../cluster/link-probe.ts';
+
 const place = document.querySelector('#cluster');
 const score = document.querySelector('#score');
 if (place === null || score === null) throw new Error('the page has no place for the cluster');
@@ -10,8 +12,9 @@ addEventListener('pageshow', ({ persisted }) => {
 
 try {
   if (!isSecureContext) throw new Error('Browsers run Flotilla only at an https address, or on localhost.');
+  const probing = probeLinks();
   const { showCluster } = await import('./boat-cluster.tsx');
-  await showCluster(place, score);
+  await showCluster(place, score, probing);
 } catch (error) {
   const reason = error instanceof Error ? error.message : String(error);
   place.querySelector('p')?.replaceChildren(`The cluster cannot start. ${reason}`);

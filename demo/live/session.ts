@@ -5,11 +5,11 @@
 import { forgetGroup, hasInvite, joinGroup } from 'flotilla';
 import { breakableLinks } from 'flotilla/devtools';
 import { FrameCluster } from '../cluster/frame-cluster.ts';
+import { probeLinks } from '../cluster/link-probe.ts';
 import { claimSlot, claimSlotOf } from '../cluster/saved-cluster.ts';
 import { timing } from '../cluster/timing.ts';
 import type { MemberName } from '../cluster/trace-channel.ts';
 import { tabStorage } from '../shared/page-storage.ts';
-import { reachableSignaling } from '../shared/signaling-probe.ts';
 import { inviteAt } from '../shared/signaling.ts';
 import { canStore, storageBlocked } from '../shared/start-problem.ts';
 import { userName } from '../shared/user-name.ts';
@@ -64,7 +64,7 @@ async function openByAddress(): Promise<Session> {
   const { hash } = location;
   const slot = await (hasInvite(hash) ? claimSlotOf('live', hash) : claimSlot('live'));
   if (slot === null) return join(inviteAt(hash));
-  const cluster = new FrameCluster<ClassMember>({ page: 'member.html', slot, signaling: await reachableSignaling() });
+  const cluster = new FrameCluster<ClassMember>({ page: 'member.html', slot, ...(await probeLinks()) });
   // The page's address is the invite, so that others can join with it.
   cluster.subscribe(() => {
     const invite = cluster.saved?.invite ?? location.hash;
