@@ -118,6 +118,7 @@ test('source maps stay correct', async () => {
 });
 
 test.each<[string, InlineConfig]>([
+  // oxlint-disable-next-line typescript/no-deprecated -- projects still have this option
   ['manualChunks', withOutput({ manualChunks: () => null })],
   ['`codeSplitting` is off', withOutput({ codeSplitting: false })],
   ['several entries', { build: { rolldownOptions: { input: ['index.html', 'a/b.html'] } } }],
