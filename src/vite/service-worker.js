@@ -72,9 +72,12 @@ async function loadPage(request, download) {
     const stored = await cached(root);
     const isCached = stored?.headers.has(filesHeader) && (await stored.text()) === html;
     if (!isCached) {
-      const { paths, isApplication } = await filesOf(html, init);
+      // The files that the page names need not wait for the manifest. A failure counts only if the file is needed.
+      const named = new Map(namedFiles(html).map((path) => [path, loadFile(path, download)]));
+      void Promise.allSettled(named.values());
+      const { paths, isApplication } = await filesOf([...named.keys()], init);
       download.progress();
-      const files = await Promise.all(paths.map((path) => loadFile(path, download)));
+      const files = await Promise.all(paths.map((path) => named.get(path) ?? loadFile(path, download)));
       // A full disk must not keep the user on an old build.
       if (isApplication) await store(new Response(html, response), new Map(files)).catch(warn);
     }
@@ -87,10 +90,13 @@ async function loadPage(request, download) {
   }
 }
 
-/** Lists the files that a page needs. A page that the manifest does not describe is not the one to cache. */
-async function filesOf(html, init) {
+function namedFiles(html) {
   const quoted = [...html.matchAll(/"(\/[^"]+\.(?:js|css))"/g)].map(([, path]) => path);
-  const named = quoted.filter((path) => path.startsWith(assetsPath));
+  return [...new Set(quoted)].filter((path) => path.startsWith(assetsPath));
+}
+
+/** Lists the files that a page needs. A page that the manifest does not describe is not the one to cache. */
+async function filesOf(named, init) {
   const response = await fetch(`${root}build-manifest.json`, init);
   if (response.status > 404) throw new Error(`the manifest has the status ${response.status}`);
   const chunks = response.ok && !isHtml(response) ? await response.json() : {};
@@ -122,7 +128,11 @@ function store(page, files) {
       const kept = `${location.origin}${root} ${previous} ${urls}`.split(' ');
       for (const request of await cache.keys()) if (!kept.includes(request.url)) await cache.delete(request);
     }
-    for (const [path, file] of files) await cache.put(path, file);
+    for (const [path, file] of files) {
+      // The user waits for this, and most files outlast a deployment.
+      const stored = await cached(path);
+      if (!stored || isHtml(stored)) await cache.put(path, file);
+    }
     page.headers.set(filesHeader, urls);
     await cache.put(root, page);
   });
