@@ -71,6 +71,13 @@ function inParts(count: number): Fault {
   };
 }
 
+function after(delayMs: number, respond: Fault): Fault {
+  return (response, file) => {
+    const timer = setTimeout(respond, delayMs, response, file);
+    response.once('close', () => clearTimeout(timer));
+  };
+}
+
 /** Returns the names of the builds that the page's script and its lazy chunk belong to. */
 const buildsIn = (tab: Tab): Promise<string[]> =>
   tab.evaluate(async () => [application.name, await application.loadLazily()]);
@@ -172,10 +179,80 @@ for (const engine of ['Chromium', 'Firefox'] as const) {
     test('caches a build in the background if the host is too slow to wait for @long', async ({ site, open }) => {
       const { scripts } = await firstVisit({ site, open });
       const newer = await site.deploy('second');
-      site.fail(/boards/, () => undefined);
+      site.fail(
+        /^\/(boards|$)/,
+        after(5000, (response, file) => response.end(file)),
+      );
       const tab = await open();
       await expectBuild(tab, 'first');
       await expectCached(tab, scripts, newer);
+    });
+
+    test('leaves excluded paths to the host, whatever their status', short, async ({ site, open }) => {
+      const { tab } = await firstVisit({ site, open });
+      site.fail(/api|b%C3%BCro/, (response) => response.writeHead(404).end('<title>Backend</title>No such thing'));
+      for (const path of ['/api', '/api?page=2', '/api/export', '/büro']) {
+        await tab.go(site.address + path);
+        expect(await tab.evaluate(() => document.title), path).toBe('Backend');
+      }
+      for (const path of ['/apiary', '/boards/api']) {
+        await tab.go(site.address + path);
+        await expectBuild(tab, 'first');
+      }
+    });
+
+    test('waits for a slow route, and requests it once, until the host is silent @long', async ({ site, open }) => {
+      const { tab } = await firstVisit({ site, open });
+      const signIn = after(4000, (response) => response.writeHead(302, { location: '/about.html' }).end());
+      let requests = 0;
+      site.fail(/code=/, (response, file) => {
+        requests++;
+        signIn(response, file);
+      });
+      await tab.go(`${site.address}/?code=once`);
+      expect(await tab.evaluate(() => document.title)).toBe('About');
+      expect(requests).toBe(1);
+
+      site.fail(/report/, (response) => inParts(23)(response, Buffer.from('<title>Report</title>')));
+      await tab.go(`${site.address}/report`);
+      expect(await tab.evaluate(() => document.title)).toBe('Report');
+
+      site.fail(
+        /boards/,
+        after(1500, () => site.fail(everything, () => undefined)),
+      );
+      await expectBuild(await open(), 'first');
+    });
+
+    test('answers range requests from the cache', short, async ({ site, open }) => {
+      const { scripts } = await firstVisit({ site, open });
+      const url = site.address + String(scripts.find((path) => path.endsWith('.css')));
+      const file = await (await fetch(url)).text();
+      const size = file.length;
+      site.fail(everything, disconnect);
+      const tab = await open();
+      const answerTo = (headers: Record<string, string>): Promise<unknown[]> =>
+        tab.evaluate(
+          async (request) => {
+            const response = await fetch(request.url, { headers: request.headers });
+            return [response.status, response.headers.get('content-range'), await response.text()];
+          },
+          { url, headers },
+        );
+      const part = (start: number, end = size) => [206, `bytes ${start}-${end - 1}/${size}`, file.slice(start, end)];
+      const answers = {
+        '0-0': part(0, 1),
+        '5-': part(5),
+        '5-9999': part(5),
+        '-4': part(size - 4),
+        '-9999': part(0),
+        [`${size}-`]: [416, `bytes */${size}`, ''],
+        '0-1,4-5': [200, null, file],
+      };
+      for (const [range, answer] of Object.entries(answers)) {
+        expect(await answerTo({ range: `bytes=${range}` }), range).toEqual(answer);
+      }
+      expect(await answerTo({ range: 'bytes=0-1', 'if-range': '"other"' })).toEqual([200, null, file]);
     });
 
     test('gets the newest build although the host refuses its routes @long', async ({ site, open }) => {

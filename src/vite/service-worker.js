@@ -5,6 +5,7 @@
 const root = new URL('.', location.href).pathname;
 const assetsFolder = 'assets/'; // `offline()` puts Vite's `build.assetsDir` here
 const assetsPath = root + assetsFolder;
+const excludedPaths = []; // `offline()` puts its option `exclude` here, each path with a final slash
 // Applications under different paths share their origin's caches.
 const cacheName = root === '/' ? 'application' : `application ${root}`;
 const filesHeader = 'x-cached-files';
@@ -13,6 +14,10 @@ const filesHeader = 'x-cached-files';
 const whileUserWaits = { silenceMs: 3000, totalMs: 10_000 };
 const inBackground = { silenceMs: 15_000, totalMs: 240_000 };
 
+// While a route is slow, the worker probes the host. The first probe runs within `silenceMs`, so it delays no start.
+const firstProbeMs = 500;
+const probeIntervalMs = 2000;
+
 self.addEventListener('install', (event) => {
   self.skipWaiting();
   event.waitUntil(update());
@@ -20,11 +25,12 @@ self.addEventListener('install', (event) => {
 self.addEventListener('message', (event) => event.waitUntil(update()));
 self.addEventListener('fetch', (event) => {
   const { request } = event;
-  if (request.method !== 'GET') return;
+  if (request.method !== 'GET' || isExcluded(new URL(request.url))) return;
   if (request.mode === 'navigate') event.respondWith(openPage(request));
   else if (request.url.startsWith(location.origin + assetsPath)) event.respondWith(openAsset(request));
 });
 
+const isExcluded = ({ pathname }) => excludedPaths.some((path) => `${pathname}/`.startsWith(path));
 const cached = (request) => caches.match(request, { cacheName, ignoreVary: true }).catch(() => undefined);
 const isHtml = (response) => response.headers.get('content-type')?.startsWith('text/html');
 
@@ -38,7 +44,7 @@ let background;
 function update() {
   background?.abort();
   background = startDownload(inBackground);
-  return loadPage(root, background).catch(warn);
+  return loadPage(new Request(root), background).catch(warn);
 }
 
 async function openPage(request) {
@@ -52,14 +58,60 @@ async function openAsset(request) {
   // Many hosts answer with the page if a file is missing.
   const isMissing = (response) => isHtml(response) && !request.url.endsWith('.html');
   const stored = await cached(request);
-  if (stored && !isMissing(stored)) return stored;
+  if (stored && !isMissing(stored)) return rangeOf(stored, request);
   const response = await fetch(request);
   return isMissing(response) ? new Response(null, { status: 404 }) : response;
+}
+
+/** Returns the bytes that a request asks for, which Safari needs to play media. Several ranges get the whole file. */
+async function rangeOf(file, request) {
+  const [, first, last] = /^bytes=(\d*)-(\d*)$/i.exec(request.headers.get('range') ?? '') ?? [];
+  if (!first && !last) return file;
+  const condition = request.headers.get('if-range');
+  if (condition && !['etag', 'last-modified'].some((name) => file.headers.get(name) === condition)) return file;
+
+  const bytes = await file.blob();
+  const start = first ? Number(first) : Math.max(0, bytes.size - Number(last));
+  const end = first && last ? Math.min(Number(last) + 1, bytes.size) : bytes.size;
+  if (start >= end) return new Response(null, { status: 416, headers: { 'content-range': `bytes */${bytes.size}` } });
+  const headers = new Headers(file.headers);
+  headers.delete('content-encoding'); // the cache holds decoded bytes
+  headers.set('content-length', String(end - start));
+  headers.set('content-range', `bytes ${start}-${end - 1}/${bytes.size}`);
+  return new Response(bytes.slice(start, end), { status: 206, headers });
+}
+
+/**
+ * Extends the download of a route for as long as the host delivers the application's own page. The network then works,
+ * and the route may be a slow sign-in or export. Returns a function that ends the probes.
+ */
+function probeHost(request, download) {
+  const controller = new AbortController();
+  const { signal } = controller;
+  async function probe() {
+    if (signal.aborted) return;
+    if (await isHostAnswering(signal)) download.extend(probeIntervalMs);
+    setTimeout(probe, probeIntervalMs);
+  }
+  const { pathname, search } = new URL(request.url);
+  if (pathname + search !== root) setTimeout(probe, firstProbeMs);
+  return () => controller.abort();
+}
+
+async function isHostAnswering(signal) {
+  try {
+    const response = await fetch(root, { signal, cache: 'no-store', redirect: 'manual' });
+    await response.arrayBuffer();
+    return response.status < 404 && !signal.aborted;
+  } catch {
+    return false;
+  }
 }
 
 /** Fetches a page, and caches it with its build. Rejects if the page or one of its files does not arrive. */
 async function loadPage(request, download) {
   const init = { signal: download.signal, cache: 'no-store' };
+  const endProbes = probeHost(request, download);
   try {
     let response = await fetch(request, init);
     // A route can fail where the static file does not, as at the end of the Worker's daily quota.
@@ -68,6 +120,7 @@ async function loadPage(request, download) {
     if (!response.ok || !isHtml(response)) return response; // a redirect, a sign-in or a file
 
     const html = await response.text();
+    endProbes();
     download.progress();
     const stored = await cached(root);
     const isCached = stored?.headers.has(filesHeader) && (await stored.text()) === html;
@@ -86,6 +139,7 @@ async function loadPage(request, download) {
     download.abort();
     throw error;
   } finally {
+    endProbes();
     download.finish();
   }
 }
@@ -141,13 +195,19 @@ function store(page, files) {
 function startDownload({ silenceMs, totalMs }) {
   const controller = new AbortController();
   const abort = () => controller.abort();
-  const deadline = Date.now() + totalMs;
+  let deadline;
   let timer;
   const finish = () => clearTimeout(timer);
   function progress() {
     clearTimeout(timer);
     timer = setTimeout(abort, Math.min(silenceMs, deadline - Date.now()));
   }
-  progress();
-  return { signal: controller.signal, progress, abort, finish };
+  /** Starts both limits anew, after a pause. */
+  function extend(pauseMs) {
+    deadline = Date.now() + pauseMs + totalMs;
+    clearTimeout(timer);
+    timer = setTimeout(abort, pauseMs + silenceMs);
+  }
+  extend(0);
+  return { signal: controller.signal, progress, extend, abort, finish };
 }

@@ -59,3 +59,14 @@ test.each<[string, InlineConfig]>([
 ])('names %s when it refuses %j', async (advice, config) => {
   await expect(built(config)).rejects.toThrow(advice);
 });
+
+test.each([['/api'], [['api']], [['/api/*']], [['/users/:id']], [['/?code']], [['//host/api']], [[/api/]]])(
+  'refuses %o as `exclude`',
+  (exclude) => {
+    expect(() => offline({ exclude: exclude as string[] })).toThrow("an array of paths such as '/api'");
+  },
+);
+
+test.each(['/', '/app', '/app/assets/'])('refuses to exclude %s, which holds the application', async (path) => {
+  await expect(built({ base: '/app/', plugins: [offline({ exclude: [path] })] })).rejects.toThrow('cannot exclude');
+});
