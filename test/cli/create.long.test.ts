@@ -60,7 +60,7 @@ const run = (...args: readonly string[]) =>
 const tarListing = (project: string, flags: string): string =>
   execFileSync('tar', [flags, 'vendor/flotilla-1.2.3.tgz'], { cwd: at(project), encoding: 'utf8' });
 
-const projectFiles = ['.gitignore', 'README.md', 'package.json', 'src', 'vendor'];
+const projectFiles = ['.gitignore', '.yarnrc.yml', 'README.md', 'package.json', 'src', 'vendor'];
 
 test("creates missing parents, runs none of the library's scripts, and ignores the user's settings for packing", async () => {
   vi.stubEnv('npm_config_dry_run', 'true');

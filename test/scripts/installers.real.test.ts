@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { at } from '../../scripts/shared/pages.ts';
 import { version } from '../../signaling-server/version.ts';
 
@@ -64,6 +64,30 @@ test('Yarn 1 installs a working package from the tarball', { timeout }, async ()
   const cache = join(folder, 'yarn-cache');
   await run(project, 'npx', '--yes', 'yarn@1.22.22', 'add', '--cache-folder', cache, `./${tarball}`);
   await expectWorkingPackage(project);
+});
+
+test("Yarn 4 releases and builds a template, and Plug'n'Play is refused with its remedy", { timeout }, async () => {
+  const project = join(folder, 'template');
+  await run(at(''), 'npm', 'run', 'prepack');
+  await run(folder, process.execPath, at('dist/lib/src/node/cli.js'), 'create', project, '--template', 'react');
+  vi.stubEnv('YARN_NPM_REGISTRY_SERVER', await run(project, 'npm', 'config', 'get', 'registry'));
+  vi.stubEnv('YARN_GLOBAL_FOLDER', join(folder, 'yarn-4'));
+  vi.stubEnv('YARN_ENABLE_TELEMETRY', '0');
+  // In CI, Yarn writes no lock file, and no release is made.
+  vi.stubEnv('CI', 'false');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const yarn = (...args: readonly string[]): Promise<string> =>
+    run(project, 'npx', '--yes', '--package', '@yarnpkg/cli-dist@4.19.0', 'yarn', ...args);
+  await yarn('install');
+  await yarn('flotilla', 'release');
+  expect(await yarn('build')).toContain('dist/index.html');
+
+  for (const name of ['.yarnrc.yml', 'node_modules']) rmSync(join(project, name), { recursive: true });
+  await yarn('install');
+  await expect(yarn('flotilla', 'release')).rejects.toThrow('nodeLinker: node-modules');
+  await expect(yarn('vite', 'build')).rejects.toThrow('nodeLinker: node-modules');
+  rmSync(join(project, 'releases'), { recursive: true });
+  await expect(yarn('vite', 'build')).rejects.toThrow('nodeLinker: node-modules');
 });
 
 const kitTest = `import { expect, test } from 'flotilla/playwright';

@@ -1,6 +1,7 @@
 /** The commands and settings that messages suggest, in the form of the project's package manager. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { Refusal } from './refusal.ts';
 
 export interface PackageManager {
   /** Installs exact versions. */
@@ -40,6 +41,15 @@ const byLockFile: Readonly<Record<string, PackageManager>> = {
     }),
   },
 };
+
+/** Explains why a package was not found, if Plug'n'Play is the reason. A build that needs no package works with it. */
+export function refusePlugAndPlay(name: string): void {
+  if (process.versions.pnp === undefined) return;
+  throw new Refusal(
+    `Releases need ${name} in node_modules, which Yarn's Plug'n'Play does not create.`,
+    'Add `nodeLinker: node-modules` to .yarnrc.yml, run `yarn install`, and try again.',
+  );
+}
 
 export function packageManagerOf(folder: string): PackageManager {
   const [, manager] = Object.entries(byLockFile).find(([name]) => existsSync(join(folder, name))) ?? [];

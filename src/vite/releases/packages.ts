@@ -5,7 +5,7 @@
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { digestOf, sortedEntries } from './digest.ts';
-import { type PackageManager, packageManagerOf } from './package-manager.ts';
+import { type PackageManager, packageManagerOf, refusePlugAndPlay } from './package-manager.ts';
 import { Refusal, releaseCommand } from './refusal.ts';
 import { readText } from './syntax.ts';
 
@@ -102,6 +102,7 @@ export class InstalledPackages {
     const same = installed.findLast(({ found }) => found && digestOfPackage(found) === digestOfPackage(record));
     if (same !== undefined) return same.as;
 
+    refusePlugAndPlay(name);
     const manager = packageManagerOf(from);
     const near = installed.find(({ found }) => found?.name === record.name && found.version === record.version);
     if (near?.found) throw explainDifference(manager, user, { as: near.as, alias }, record, near.found);

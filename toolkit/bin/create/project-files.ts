@@ -25,6 +25,7 @@ export interface Project {
 /** One list serves all projects, because npm omits their own `.gitignore` files from the package. */
 const gitignore = `node_modules/
 *.log
+.yarn/install-state.gz
 
 # Build output
 /dist/
@@ -79,6 +80,10 @@ function pnpmSettings(allowScripts: Readonly<Record<string, boolean>>): string {
   return `# Only for pnpm. npm reads allowScripts in package.json.\npackages: ['.']\nallowBuilds:\n${decisions.join('')}`;
 }
 
+const yarnSettings = `# Only for Yarn. A release reads its packages from node_modules, which Plug'n'Play does not create.
+nodeLinker: node-modules
+`;
+
 function hostedFilesOf(library: PackedLibrary, example: string): Files {
   const examples = new Set([...library.examples.keys()].map((path) => path.replace(/\/.*/, '')));
   const choices = [...examples].filter((name) => canBeHosted(filesIn(library.examples, name))).sort();
@@ -127,6 +132,7 @@ function standalone(library: PackedLibrary, application: Files, folderName: stri
   const name = projectName(folderName, Object.keys({ ...dependencies, ...manifest.devDependencies }));
   files.set('package.json', `${JSON.stringify({ name, ...manifest, dependencies }, null, 2)}\n`);
   if (manifest.allowScripts) files.set('pnpm-workspace.yaml', pnpmSettings(manifest.allowScripts));
+  files.set('.yarnrc.yml', yarnSettings);
 
   // Editing the text keeps the layout. The indentation distinguishes the Worker's name from those of its bindings.
   const wrangler = textOf('wrangler.json').replace(/(?<=^ {2}"name": ")[^"]*/m, name);

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { importVite } from '../../../src/vite/releases/compiler-options.ts';
+import { refusePlugAndPlay } from '../../../src/vite/releases/package-manager.ts';
 import { pathFrom, Refusal, releaseCommand, shown } from '../../../src/vite/releases/refusal.ts';
 import {
   defaultSettings,
@@ -49,6 +50,7 @@ export class ViteProject {
   static async open(configFile: string | undefined): Promise<ViteProject> {
     const vite = (await importVite(process.cwd())) as Vite | null;
     if (vite === null) {
+      refusePlugAndPlay('Vite');
       throw new Refusal(
         'Vite is not installed here. Run `npm install` in the folder of a Vite project, and try again.',
       );
