@@ -202,7 +202,13 @@ for (const [name, application] of Object.entries(applications)) {
 
     await test.step('an offline start', async () => {
       await site.close();
-      await expectTexts(await openNewBuild(), 'First 0', 'First 1', 'Later 3');
+      const offlineTabs = await openNewBuild();
+      await expectTexts(offlineTabs, 'First 0', 'First 1', 'Later 3');
+      for (const tab of offlineTabs) {
+        const missingImages = () =>
+          tab.evaluate(() => [...document.images].filter((image) => image.naturalWidth === 0).map(({ src }) => src));
+        await expect.poll(missingImages).toEqual([]);
+      }
     });
     expect(problems).toEqual([]);
   });

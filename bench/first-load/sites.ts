@@ -128,7 +128,9 @@ export async function yjsSite(release: string, mode: Mode): Promise<Site> {
   await fillOnce(project, async () => {
     const template = join(release, 'node_modules/flotilla/templates/shared');
     cpSync(yjsPage, project, { recursive: true });
-    cpSync(join(template, 'public'), join(project, 'public'), { recursive: true });
+    // Until 0.9.0, the icon was in `public`.
+    const iconFolder = existsSync(join(template, 'src/icon.svg')) ? 'src' : 'public';
+    cpSync(join(template, iconFolder, 'icon.svg'), join(project, 'public/icon.svg'));
     cpSync(join(template, 'src/style.css'), join(project, 'style.css'));
     writeFileSync(join(project, 'vite.config.js'), yjsConfiguration);
     edit(join(project, 'View.tsx'), (text) => `import './style.css';\n${text.replace('hosted.ts', `${mode}.ts`)}`);

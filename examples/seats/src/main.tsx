@@ -6,6 +6,7 @@ import { BrowserRouter, Link, Navigate, Route, Routes } from 'react-router';
 import { Devices } from './Devices.tsx';
 import { EventPage } from './EventPage.tsx';
 import { syncOptions } from './group.ts';
+import icon from './icon.svg';
 import { Members } from './Members.tsx';
 import { MyEvents } from './MyEvents.tsx';
 import { Seats } from './Seats.tsx';
@@ -24,7 +25,7 @@ createRoot(document.querySelector('#root')!, { onUncaughtError: showFailure }).r
   <StrictMode>
     <BrowserRouter>
       <header>
-        <img src="/icon.svg" alt="" width="36" height="36" />
+        <img src={icon} alt="" width="36" height="36" />
         <Link to="/">My events</Link>
       </header>
       <Routes>

@@ -160,7 +160,7 @@ async function createOrigin(): Promise<ProjectFolder> {
   created.write({ 'src/board.ts': ledgerSource });
   const library = "lib: { entry: 'src/board.ts', formats: ['es'], fileName: 'main' }";
   created.edit('vite.config.ts', 'build: {', `build: { ${library}, rollupOptions: { external: ['flotilla'] },`);
-  created.edit('vite.config.ts', 'offline(),', '');
+  created.edit('vite.config.ts', 'offline({', '// offline({');
   created.commit();
   const origin = new ProjectFolder();
   origin.git('clone', '--bare', created.root, '.');
