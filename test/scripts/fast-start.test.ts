@@ -8,7 +8,7 @@ import { build, createLogger, type InlineConfig, type Rolldown } from 'vite';
 import { expect, test } from 'vitest';
 import { bundleLibrary } from '../../scripts/pack/library.ts';
 import { fastStart } from '../../src/vite/index.ts';
-import { ProjectFolder } from './releases/project-folder.ts';
+import { ProjectFolder } from '../vite/releases/project-folder.ts';
 
 const hint = '//# allFunctionsCalledOnLoad\n';
 const outDir = 'test-results/site';
