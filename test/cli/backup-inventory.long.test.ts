@@ -2,9 +2,12 @@
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import type { GroupId } from '../../src/ids.ts';
+import { type GroupId, memberId } from '../../src/ids.ts';
 import { decodeManifest } from '../../src/server/hosting/backup/backup-folder.ts';
+import { readStore } from '../../src/server/hosting/recovery/store-replay.ts';
 import { diskFiles } from '../../src/server/node/disk-files.ts';
+import { storeNewMember } from '../../src/storage/new-member.ts';
+import { hostId } from '../host/tabs.ts';
 import { BackupSite } from './backup-site.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
@@ -143,6 +146,36 @@ test.each(['today', '0.8.0'])(
     expect([await site.backUp(), await site.restore()]).toMatchObject([complete, complete]);
   },
 );
+
+async function outgrowWorker({ core }: BackupSite, id: GroupId): Promise<void> {
+  await core.deps.index.update(id, { handedOverBytes: 2e9 });
+}
+
+async function removeWorker({ core }: BackupSite, id: GroupId): Promise<void> {
+  const { database } = core.deps;
+  const record = (await database.group(id)) ?? expect.unreachable();
+  const { state } = (await readStore(database, record)) ?? expect.unreachable();
+  const configuration = { ...state.start.configuration, voters: [memberId(hostId(1), 'I'.repeat(11))] };
+  await storeNewMember(database, record, { ...state, start: { ...state.start, configuration } });
+}
+
+test.each([
+  ['outgrown', outgrowWorker],
+  ['removed', removeWorker],
+])('a group that has %s the Worker is outdated, also if the backup was killed after saving it', async (_, leave) => {
+  const site = await backedUp();
+  const [id] = site.ids;
+  await site.write(id, 'two');
+  await leave(site, id);
+  let killed = '';
+  const rename = diskFiles.rename.bind(diskFiles);
+  vi.spyOn(diskFiles, 'rename').mockImplementation(async (from, to) => {
+    await rename(from, to);
+    if (to.endsWith(`${id}.manifest`)) killed = site.copy();
+  });
+  expect(await site.backUp()).toMatchObject(lacking(id));
+  expect(await site.restore(killed)).toMatchObject(lacking(id));
+});
 
 test('names a group that no browser has sent yet, and still succeeds', async () => {
   const site = await BackupSite.start();

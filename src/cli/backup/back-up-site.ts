@@ -13,7 +13,7 @@ import type { Site, SiteGroup } from '../../server/hosting/backup/site-transfer.
 import { messageOf } from '../../server/hosting/catalog/server-settings.ts';
 import { Generations } from './generations.ts';
 import { GroupBackup } from './group-backup.ts';
-import { currentEntry, gapOf, type Inventory, type InventoryEntry } from './inventory.ts';
+import { currentEntry, gapOf, type Inventory, type InventoryEntry, notMember } from './inventory.ts';
 import { hostIdsOf, shareKey, SiteFolder } from './site-folder.ts';
 import { type WorkerClient, WorkerFailure } from './worker-client.ts';
 
@@ -23,7 +23,6 @@ const publishedFolders = new Set(['public', 'dist']);
 const harmlessName = /^(\.DS_Store|Thumbs\.db|desktop\.ini|lost\+found|\.gitignore|(site|inventory)\.json|.*\.part)$/;
 
 const tooLarge = 'it has outgrown maxGroupBytes, so only its browsers have its latest commands';
-const notMember = 'the Worker is not one of its members, so only its browsers have its latest commands';
 const interrupted = 'the backup ended before it was saved';
 
 export interface BackupOptions {

@@ -64,7 +64,7 @@ export class GroupBackup {
     const newest = earlier.get(newestName);
     if (isIntact && newest && usedAt !== null && usedAt === before.usedAt) {
       await generations?.advanceTo(newestName);
-      return { outcome: 'unchanged', store: newestName, excludesWorker: this.#excludesWorker(newest) };
+      return { outcome: 'unchanged', store: newestName, excludesWorker: excludesWorker(newest, this.#hosts) };
     }
 
     const files = await this.#worker.download(id);
@@ -84,12 +84,7 @@ export class GroupBackup {
     await folder.writeManifest(id, { ...manifest, checkpoint, stores: [...kept, name] });
     for (const old of present) if (!kept.includes(old)) await this.#discard(old, earlier.get(old) === null);
     await generations?.advanceTo(name);
-    return { outcome: 'saved', store: name, excludesWorker: this.#excludesWorker(latest) };
-  }
-
-  #excludesWorker(store: OpenedBackup): boolean {
-    const members = membersOf(configurationIn(store.state));
-    return !isEmpty(store) && !members.some((member) => this.#hosts.includes(hostOf(member)));
+    return { outcome: 'saved', store: name, excludesWorker: excludesWorker(latest, this.#hosts) };
   }
 
   /**
@@ -142,6 +137,12 @@ async function hasConfiguration(store: Blob): Promise<boolean> {
 }
 
 const isEmpty = ({ state }: OpenedBackup): boolean => state.start.index === 0 && !state.entries.some(mayBeCommand);
+
+/** Returns whether a group has data, but none of the Worker's hosts among its members. */
+export function excludesWorker(store: OpenedBackup, hosts: readonly HostId[]): boolean {
+  const members = membersOf(configurationIn(store.state));
+  return !isEmpty(store) && !members.some((member) => hosts.includes(hostOf(member)));
+}
 
 const isContinuedBy = (old: OpenedBackup, latest: OpenedBackup): boolean =>
   relationOf(old.generation, latest.generation) === 'same' && !isMoreUpToDate(old, latest);

@@ -10,7 +10,8 @@ import type { GroupManifest, RestorePlan, Site } from '../../server/hosting/back
 import { messageOf } from '../../server/hosting/catalog/server-settings.ts';
 import { isMoreUpToDate } from '../../server/hosting/recovery/uncommitted-tail.ts';
 import { groupsWithGenerations, isGenerationsFolder } from './generations.ts';
-import { currentEntry, gapOf, type Inventory, type InventoryEntry, newestStoreOf } from './inventory.ts';
+import { excludesWorker } from './group-backup.ts';
+import { currentEntry, gapOf, type Inventory, type InventoryEntry, newestStoreOf, notMember } from './inventory.ts';
 import { hostIdsOf, type SavedSite, shareKey, SiteFolder, verifyStore } from './site-folder.ts';
 import { type WorkerClient, WorkerFailure } from './worker-client.ts';
 
@@ -39,6 +40,8 @@ interface CheckedFolder extends Pick<RestorePlan, 'tombstones' | 'absent'> {
 interface FoundGroup {
   readonly manifest: Manifest | null;
   readonly usable: readonly string[];
+  /** Whether the Worker is no member in the chosen store. A backup that was killed has not recorded that. */
+  readonly excludesWorker: boolean;
 }
 
 /** How many groups are verified between two lines of progress. */
@@ -150,6 +153,7 @@ function gapsIn(
     const gap = gapOf(entry, manifest, usable);
     if (gap !== null) lines.push(`${id}: ${gap}`);
     else if (lacksManifest) lines.push(`${id}: outdated: the folder lacks its manifest`);
+    else if (inventory !== null && found.get(id)?.excludesWorker) lines.push(`${id}: outdated: ${notMember}`);
     else if (isMixed && !isAhead(id)) lines.push(`${id}: possibly outdated: its files are from the earlier backup`);
   }
   return lines;
@@ -273,7 +277,8 @@ class FolderCheck {
         this.#refuse(name, messageOf(error));
       }
     }
-    this.#found.set(id, { manifest, usable });
+    const isExcluded = newest !== null && this.#hosts.length > 0 && excludesWorker(newest.backup, this.#hosts);
+    this.#found.set(id, { manifest, usable, excludesWorker: isExcluded });
     if (newest !== null) {
       const stores = [newest.name];
       this.#groups.push({ id, store: newest.name, manifest: { ...(manifest ?? manifestOf(newest.backup)), stores } });
