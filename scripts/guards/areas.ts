@@ -255,6 +255,28 @@ export const areas: Readonly<Record<string, Area>> = {
     sources: ['src/core/snapshot-sender.ts'],
     tests: within('test', 'core/newcomers', 'core/snapshot', 'host/newcomers-skip-log'),
   },
+  'log-source': {
+    sources: ['src/features/recovery/log-source.ts'],
+    tests: within('test', 'features/recovery/log-source', 'server/hosting/recovery/log-collection'),
+  },
+  'backup-commands': {
+    sources: [
+      ...within('src/cli/backup', 'back-up-site.ts', 'generations.ts', 'group-backup.ts', 'inventory.ts'),
+      ...within('src/cli/backup', 'restore-site.ts', 'roll-back-group.ts', 'site-folder.ts'),
+    ],
+    tests: ['test/cli/backup-'],
+  },
+  'release-command': {
+    sources: [
+      ...within('toolkit/bin/release', 'changed-types.ts', 'draft.ts', 'examination.ts'),
+      ...within('toolkit/bin/release', 'releaser.ts', 'run-command.ts'),
+    ],
+    tests: ['test/cli/release/decisions'],
+  },
+  'migration-gaps': {
+    sources: within('toolkit/bin/release', 'code-changes.ts', 'migration-gaps.ts'),
+    tests: ['test/cli/release/migration-gaps'],
+  },
   'release-check': {
     sources: [
       ...within('src/vite/releases', 'check.ts', 'history.ts'),

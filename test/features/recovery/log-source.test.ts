@@ -1,0 +1,52 @@
+/** Which log a member offers to a recovery, between real hosts in virtual time. */
+import { expect, test, vi } from 'vitest';
+import { decodeOutline, endOf } from '../../../src/features/recovery/log-parts.ts';
+import { LogSource } from '../../../src/features/recovery/log-source.ts';
+import type { GroupId } from '../../../src/ids.ts';
+import type { GroupRecord } from '../../../src/storage/database.ts';
+import { Tabs } from '../../host/tabs.ts';
+
+const recovery = (letter: string) => ({ id: letter.repeat(22) as GroupId, index: 1, term: 1 });
+const surviving = [recovery('s')];
+
+/** Asks a member for its outline, and returns the last index in each response. */
+async function offeredBy(storedRecord: (record: GroupRecord) => GroupRecord | null): Promise<number[]> {
+  const tabs = new Tabs();
+  const { hosts, groups } = await tabs.gather(2);
+  const [asking, asked] = hosts.map((host) => host.internals().groups.get(groups[0]?.id ?? expect.fail()));
+  if (asking === undefined || asked === undefined) expect.fail();
+  vi.spyOn(asked.platform.database, 'group').mockImplementation(() => Promise.resolve(storedRecord(asked.record)));
+
+  const ends: number[] = [];
+  const receiver = asking.features.find((feature) => feature instanceof LogSource) ?? expect.fail();
+  receiver.onMessage = (message) => {
+    if (message.kind === 'LogPart') ends.push(endOf(decodeOutline(message.data)).index);
+    return true;
+  };
+  const { links } = asking.replicas.networked.connections;
+  const route = { from: asking.record.member, to: asked.record.member };
+  const { link } = links.newestTo(route.to) ?? expect.fail();
+  links.sendOver(link, { kind: 'LogRequest', ...route, part: 'outline', at: 0 }, 'control');
+  await tabs.pass(1000);
+  return ends;
+}
+
+test('I10 offers a log of the current generation', async () => {
+  const [end] = await offeredBy((record) => ({ ...record, generation: surviving }));
+  expect(end).toBeGreaterThan(0);
+});
+
+test.each<[string, (record: GroupRecord) => Partial<GroupRecord>]>([
+  ['a recovery has left behind', ({ member }) => ({ staleLog: { member, recoveries: 0 } })],
+  ['has yielded to another side of a split', ({ member }) => ({ yielded: { member, generation: [recovery('y')] } })],
+])('I10 offers an empty log for a store that %s', async (_, mark) => {
+  expect(await offeredBy((record) => ({ ...record, generation: surviving, ...mark(record) }))).toEqual([0]);
+});
+
+test('I10 offers an empty log for a deleted group, but does not answer after a failed read', async () => {
+  expect(await offeredBy(() => null)).toEqual([0]);
+  const failingRead = (): never => {
+    throw new Error('the disk has failed');
+  };
+  expect(await offeredBy(failingRead)).toEqual([]);
+});
