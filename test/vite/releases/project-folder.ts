@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { expect } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
 import { isId } from '../../../src/vite/releases/release.ts';
 import { temporaryFolder } from '../../server/hosting/fixture.ts';
 
@@ -20,6 +20,13 @@ export class ProjectFolder {
 
   at(path: string): string {
     return join(this.root, path);
+  }
+
+  /** Makes this the current directory until the test ends. */
+  enter(): void {
+    const previous = process.cwd();
+    process.chdir(this.root);
+    onTestFinished(() => process.chdir(previous));
   }
 
   has(path: string): boolean {
