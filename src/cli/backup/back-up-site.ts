@@ -5,12 +5,12 @@
  * The inventory first lists every changed group as unsaved. Wherever the run then ends, a restore can name the groups
  * that it has not reached.
  */
-import { relative, sep } from 'node:path';
 import { invalid } from '../../arguments.ts';
 import { makeIdentity } from '../../identity/host-keys.ts';
 import type { GroupId } from '../../ids.ts';
 import type { Site, SiteGroup } from '../../server/hosting/backup/site-transfer.ts';
 import { messageOf } from '../../server/hosting/catalog/server-settings.ts';
+import { isInFolder } from '../../server/node/real-paths.ts';
 import { Generations } from './generations.ts';
 import { GroupBackup } from './group-backup.ts';
 import { currentEntry, gapOf, type Inventory, type InventoryEntry, notMember } from './inventory.ts';
@@ -18,7 +18,7 @@ import { hostIdsOf, shareKey, SiteFolder } from './site-folder.ts';
 import { type WorkerClient, WorkerFailure } from './worker-client.ts';
 
 /** The folders of a project whose content a deployment publishes. */
-const publishedFolders = new Set(['public', 'dist']);
+const publishedFolders = ['public', 'dist'];
 /** What a folder may have before its first backup: the files of an operating system, and of an interrupted start. */
 const harmlessName = /^(\.DS_Store|Thumbs\.db|desktop\.ini|lost\+found|\.gitignore|(site|inventory)\.json|.*\.part)$/;
 
@@ -214,8 +214,8 @@ const resumeAdvice = 'The folder is intact: run the command again to continue';
 /** @throws RaftError INVALID_ARGUMENT unless the folder is new, or a backup of this site */
 async function checkFolder(folder: SiteFolder, site: Site): Promise<void> {
   const { path } = folder;
-  const [top = ''] = relative('.', path).split(sep);
-  if (publishedFolders.has(top)) throw invalid(`a deployment would publish ${path}: use a folder outside ${top}/`);
+  const top = publishedFolders.find((published) => isInFolder(published, path));
+  if (top !== undefined) throw invalid(`a deployment would publish ${path}: use a folder outside ${top}/`);
   const { keys } = await folder.readSite();
   if (shareKey(keys, site.keys)) return;
   if (keys.server.length + keys.host.length > 0) {
