@@ -67,12 +67,8 @@ test('a hosted group can commit after a server restart right after the last visi
   expect(await joined.propose('tuesday')).toBe(2);
 });
 
-test('the server refuses a data directory that is in use, or whose path is too long for a socket', async () => {
+test('the server refuses a data directory that is in use', async () => {
   const data = freshDirectory();
-  expect(await runToEnd('--port', '0', '--data', join(data, 'd'.repeat(100)))).toEqual({
-    status: 2,
-    output: expect.stringMatching(/too long for a socket/) as string,
-  });
   await ServerProcess.start(data);
   expect(await runToEnd('--port', '0', '--data', data)).toEqual({
     status: 2,

@@ -1,36 +1,42 @@
 /**
  * How the operator's commands reach the running server: through a socket in its data directory. Only file
- * permissions protect the socket: it is accessible only to the server's user.
+ * permissions protect the socket: it is accessible only to the server's user. On Windows it is a named pipe, to which
+ * only that user and administrators can write.
+ *
+ * A connection carries one request, as a line of JSON, and one response. Up to 0.9.0, a command ended its request only
+ * by closing its half of the connection, and a server waited for that.
  */
 import { once } from 'node:events';
-import { rmSync } from 'node:fs';
-import { connect, createServer, type Server } from 'node:net';
-import { join, resolve } from 'node:path';
+import { existsSync, rmSync } from 'node:fs';
+import { connect, createServer, type Server, type Socket } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { isMainThread } from 'node:worker_threads';
 import { RaftError } from '../../errors.ts';
 import type { RestoreResult } from '../hosting/procedures/restore.ts';
 import { messageOf } from '../hosting/catalog/server-settings.ts';
 import type { Operations } from '../namespaces/operations.ts';
+import { hasDirectAddress, openAdminAddress, socketFileIn, usesNamedPipe } from './admin-address.ts';
 import { type AdminRequest, runAdminRequest } from './admin-requests.ts';
 
 type AdminResponse = { readonly done: string; readonly isComplete?: boolean } | { readonly problem: string };
 
-/** The maximum length of a Unix socket path in bytes, on the most restrictive platform. */
-const maxSocketPath = 103;
+/**
+ * Returns whether an application's own server gets an admin socket. A worker thread cannot set the umask that protects
+ * the socket, and only the commands create links outside the data directory.
+ */
+export const canListenForAdmin = (directory: string): boolean => isMainThread && hasDirectAddress(directory);
 
-/** Returns the path of the admin socket in a data directory, or of the equivalent named pipe on Windows. */
-function socketIn(directory: string): string {
-  const path = join(resolve(directory), 'server.sock');
-  return process.platform === 'win32' ? join('\\\\?\\pipe', path) : path;
+async function readRequest(socket: Socket): Promise<AdminRequest> {
+  let text = '';
+  // The end of the loop would otherwise close the socket before the response.
+  for await (const chunk of socket.setEncoding('utf8').iterator({ destroyOnReturn: false })) {
+    text += String(chunk);
+    if (text.endsWith('\n')) break;
+  }
+  // A paused socket would not notice that the command has disconnected.
+  socket.resume();
+  return JSON.parse(text) as AdminRequest;
 }
-
-/** Node would silently truncate a longer path, and the stale socket could then not be removed after a crash. */
-const fitsSocket = (directory: string): boolean =>
-  process.platform === 'win32' || Buffer.byteLength(socketIn(directory)) <= maxSocketPath;
-
-/** Returns whether `listenForAdmin` is possible. A worker thread cannot set the umask that protects the socket. */
-export const canListenForAdmin = (directory: string): boolean => isMainThread && fitsSocket(directory);
 
 async function execute(server: Operations, request: AdminRequest): Promise<AdminResponse> {
   const { report, isComplete } = await runAdminRequest(server, request);
@@ -39,20 +45,18 @@ async function execute(server: Operations, request: AdminRequest): Promise<Admin
 
 /** Listens on the admin socket. Call it after opening the database, whose lock excludes other processes. */
 export async function listenForAdmin(directory: string, server: Operations): Promise<Server> {
-  const path = socketIn(directory);
-  if (!fitsSocket(directory)) {
-    throw new RaftError('INVALID_ARGUMENT', `${path} is too long for a socket: use a shorter path for --data`);
-  }
   const admin = createServer({ allowHalfOpen: true }, (socket) => {
     socket.on('error', () => undefined);
-    // Reading to the end would otherwise close the socket before the response.
-    void json(socket.iterator({ destroyOnReturn: false }))
-      .then((request) => execute(server, request as AdminRequest))
+    void readRequest(socket)
+      .then((request) => execute(server, request))
       .catch((error: unknown): AdminResponse => ({ problem: messageOf(error) }))
       .then((response) => socket.end(JSON.stringify(response)));
   });
   // A killed process leaves its socket behind.
-  rmSync(path, { force: true });
+  rmSync(socketFileIn(directory), { force: true });
+  const { path, release } = openAdminAddress(directory);
+  // Closing deletes the socket by this path, so the path must stay valid until then.
+  admin.once('close', release).once('error', release);
   // `listen` creates the socket synchronously. A `chmod` afterwards would leave a moment in which others can connect.
   const umask = process.umask(0o077);
   try {
@@ -70,14 +74,19 @@ export async function listenForAdmin(directory: string, server: Operations): Pro
  * @throws RaftError if the server refuses the request, or stops before responding (the outcome is then unknown)
  */
 export async function sendAdminRequest(directory: string, request: AdminRequest): Promise<RestoreResult | null> {
-  if (!fitsSocket(directory)) return null;
-  const socket = connect(socketIn(directory));
+  if (!usesNamedPipe && !existsSync(socketFileIn(directory))) return null;
+  const { path, release } = openAdminAddress(directory);
+  const socket = connect(path);
   try {
     await once(socket, 'connect');
   } catch {
     return null;
+  } finally {
+    release();
   }
-  socket.end(JSON.stringify(request));
+  socket.write(`${JSON.stringify(request)}\n`);
+  // A named pipe cannot be half closed. Servers that would wait for that have another pipe name.
+  if (!usesNamedPipe) socket.end();
   const response = (await json(socket).catch(() => ({
     problem: 'the server stopped before it responded, so the outcome is unknown: check its log',
   }))) as AdminResponse;
