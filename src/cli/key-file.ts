@@ -2,11 +2,12 @@
 import { isUtf8 } from 'node:buffer';
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { access, appendFile, chmod, chown, constants, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { access, appendFile, chmod, chown, constants, realpath, rm, stat, writeFile } from 'node:fs/promises';
 import { encodingOf } from '../../signaling-server/operations/text-encoding.ts';
 import { readTextFile, type TextFile } from '../../signaling-server/operations/text-file.ts';
 import { RaftError } from '../errors.ts';
 import { keyVariable, parseKey } from '../server/hosting/catalog/key-secret.ts';
+import { renameWithRetries } from '../server/node/busy-files.ts';
 
 /** A `problem` says why a Worker may not get a key from the file. It never quotes the file. */
 export type KeyOutcome = { readonly type: 'added' } | { readonly type: 'kept'; readonly problem: string | null };
@@ -104,7 +105,7 @@ async function replaceFile(path: string, bytes: Uint8Array): Promise<void> {
     await writeFile(temporary, bytes, { flag: 'wx', mode: 0o600, flush: true });
     await chown(temporary, uid, gid);
     await chmod(temporary, mode);
-    await rename(temporary, target);
+    await renameWithRetries(temporary, target);
   } finally {
     await rm(temporary, { force: true });
   }

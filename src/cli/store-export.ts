@@ -1,8 +1,9 @@
 /** Writes a group's store to a file, for `flotilla inspect --export`. */
-import { createWriteStream, renameSync, rmSync, statSync } from 'node:fs';
+import { createWriteStream, rmSync, statSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { GroupId } from '../ids.ts';
+import { renameWithRetries } from '../server/node/busy-files.ts';
 import type { LevelDatabase } from '../storage/key-value/leveldb.ts';
 
 /**
@@ -19,7 +20,7 @@ export async function writeStore(
   const path = isFile ? `${file}.part` : file;
   try {
     await pipeline(Readable.from(database.export(group, { compression })), createWriteStream(path, { mode: 0o600 }));
-    if (isFile) renameSync(path, file);
+    if (isFile) await renameWithRetries(path, file);
   } catch (error) {
     if (isFile) rmSync(path, { force: true });
     throw error;

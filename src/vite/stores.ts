@@ -5,10 +5,11 @@
  * continues with a copy.
  */
 import { existsSync } from 'node:fs';
-import { copyFile, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
+import { copyFile, mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createServer, type DeleteOptions, type ServerOptions } from '../server/index.ts';
+import { renameWithRetries } from '../server/node/busy-files.ts';
 import { defaultDirectory } from '../server/server-options.ts';
 import { developmentGroupsIn } from '../server/stores/development-groups.ts';
 
@@ -53,7 +54,7 @@ async function copyWithout(groups: readonly DeleteOptions[], source: string, tar
     } finally {
       await server.close();
     }
-    await rename(directory, target);
+    await renameWithRetries(directory, target);
   } finally {
     await rm(directory, { recursive: true, force: true });
   }

@@ -1,11 +1,12 @@
 /** `ServerFiles` on the real file system. */
 import { createWriteStream, openAsBlob } from 'node:fs';
-import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
+import { mkdir, open, readdir, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { isError } from '../../realms.ts';
 import type { ServerFiles } from '../hosting/catalog/server-files.ts';
+import { renameWithRetries, retryWhileBusy } from './busy-files.ts';
 
 const codeOf = (error: unknown): unknown => (isError(error) && 'code' in error ? error.code : null);
 
@@ -18,7 +19,7 @@ async function sync(path: string): Promise<void> {
   const isFolder = (await stat(path)).isDirectory();
   // Windows cannot sync a folder, and journals renames itself.
   if (isFolder && process.platform === 'win32') return;
-  const file = await open(path, isFolder ? 'r' : 'r+');
+  const file = await retryWhileBusy(() => open(path, isFolder ? 'r' : 'r+'));
   try {
     await file.sync();
   } catch (error) {
@@ -41,6 +42,6 @@ export const diskFiles: ServerFiles = {
   open: (path) => stat(path).then(() => openAsBlob(path), nullIfMissing),
   write: (path, content) => pipeline(Readable.from(content), createWriteStream(path, { mode: 0o600 })),
   sync,
-  rename,
-  remove: (path) => rm(path, { force: true }),
+  rename: renameWithRetries,
+  remove: (path) => retryWhileBusy(() => rm(path, { force: true })),
 };

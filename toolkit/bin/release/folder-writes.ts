@@ -1,6 +1,7 @@
 /** The writes to a folder of releases. Each takes effect whole or not at all, so an interrupted run can be repeated. */
-import { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { renameWithRetries } from '../../../src/server/node/busy-files.ts';
 import { indexFiles, indexText, isIndexCurrent } from '../../../src/vite/releases/index-file.ts';
 import { packageNameOf } from '../../../src/vite/releases/packages.ts';
 import { Refusal, shown } from '../../../src/vite/releases/refusal.ts';
@@ -52,7 +53,7 @@ export async function withScratch<Result>(
 }
 
 function replaceFile(folder: string, path: string, text: string): Promise<void> {
-  return withScratch(folder, new Map([['new', text]]), (scratch) => renameSync(join(scratch, 'new'), path));
+  return withScratch(folder, new Map([['new', text]]), (scratch) => renameWithRetries(join(scratch, 'new'), path));
 }
 
 export function writeRelease(folder: string, { id, files }: FrozenFiles): Promise<void> {
@@ -60,7 +61,7 @@ export function writeRelease(folder: string, { id, files }: FrozenFiles): Promis
     const copy = await readRelease(scratch);
     if (copy.id !== id)
       throw new Error(`The copy of ${id} reads as ${copy.id}. Nothing was released. Please report this.`);
-    renameSync(scratch, join(folder, id));
+    await renameWithRetries(scratch, join(folder, id));
   });
 }
 
