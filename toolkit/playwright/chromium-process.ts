@@ -2,12 +2,11 @@
  * Starts and kills a Chromium for `browser.ts`. The executable may be a launcher script whose child is the browser, so
  * the spawned process is neither the only one to kill, nor evidence that the browser has ended.
  */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { connect } from 'node:net';
 import { Writable } from 'node:stream';
 import { waitUntil } from './deadline.ts';
-
-const hasProcessGroups = process.platform !== 'win32';
+import { hasProcessGroups, signalTree } from './process-tree.ts';
 
 /** How long a killed browser may take to end, in milliseconds. */
 const killTimeoutMs = 10_000;
@@ -59,7 +58,7 @@ export class ChromiumProcess {
     if (!this.isRunning) return;
     const exited = new Promise((resolve) => this.#child.once('exit', resolve));
     const closed = this.#endpoint && untilClosed(this.#endpoint);
-    killTree(this.#child);
+    signalTree(this.#child, 'SIGKILL');
     const advice = `If ${this.#command.executable} is a launcher, set \`executablePath\` to the browser itself`;
     await waitUntil(`the killed browser has ended. ${advice}`, Promise.all([exited, closed]), killTimeoutMs);
   }
@@ -78,7 +77,7 @@ function launch({ executable, args, env }: Command, { hasPipe }: { readonly hasP
   // A killed browser resets its pipes.
   for (const pipe of child.stdio) pipe?.on('error', () => undefined);
   if (child.pid === undefined) return child;
-  const kill = (): void => killTree(child);
+  const kill = (): void => signalTree(child, 'SIGKILL');
   process.once('exit', kill);
   child.once('exit', () => {
     process.off('exit', kill);
@@ -87,16 +86,6 @@ function launch({ executable, args, env }: Command, { hasPipe }: { readonly hasP
     crashThroughPipe(child);
   });
   return child;
-}
-
-function killTree({ pid }: ChildProcess): void {
-  if (pid === undefined) return;
-  try {
-    if (hasProcessGroups) process.kill(-pid, 'SIGKILL');
-    else spawnSync('taskkill', ['/pid', String(pid), '/T', '/F']);
-  } catch {
-    // All processes of the group have ended.
-  }
 }
 
 /** Ends a browser that has left its launcher's process group. Closing the pipe would let its pages shut down. */

@@ -8,8 +8,10 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { normalizeSpawnCommand } from 'tinyexec';
 import { RaftError } from '../../src/errors.ts';
-import { beforeDeadline } from './deadline.ts';
+import { beforeDeadline, waitUntil } from './deadline.ts';
+import { hasProcessGroups, signalTree } from './process-tree.ts';
 import type { ServeOptions, ServerCommand } from './server-options.ts';
 
 /** The arguments with which Node runs the `flotilla` command. Its sources, unlike the package, need a loader. */
@@ -21,7 +23,8 @@ const maxLogLines = 1000;
 const pollMs = 50;
 /** How long a server must be unresponsive to count as frozen, in milliseconds. */
 const silenceMs = 500;
-const hasSignals = process.platform !== 'win32';
+/** How long a killed server may take to end, in milliseconds. */
+const killTimeoutMs = 30_000;
 
 interface Running {
   readonly child: ChildProcess;
@@ -110,7 +113,9 @@ export class ServerProcess {
     const isOwnCommand = 'command' in this.#options;
     // The developer's database must not become the store of a test by accident.
     const env = isOwnCommand ? process.env : { ...process.env, FLOTILLA_POSTGRES_URL: undefined };
-    const child = spawn(program, args, { env, stdio: ['ignore', 'pipe', 'pipe'], detached: this.#hasProcessGroup });
+    // On Windows, programs such as npm are .cmd files, which need a shell and quoted arguments.
+    const launch = normalizeSpawnCommand(program, args, { env, detached: isOwnCommand && hasProcessGroups });
+    const child = spawn(launch.command, launch.args, { ...launch.options, stdio: ['ignore', 'pipe', 'pipe'] });
     const record = (line: string): void => {
       if (this.#log.push(line) > maxLogLines) this.#log.shift();
       printed(line);
@@ -130,18 +135,11 @@ export class ServerProcess {
     this.#running = { child, ended };
   }
 
-  /** Whether signals go to a process group, because a command such as `npm start` runs the server as its child. */
-  get #hasProcessGroup(): boolean {
-    return hasSignals && 'command' in this.#options;
-  }
-
   #signal(signal: NodeJS.Signals): void {
-    const pid = this.#running?.child.pid;
-    try {
-      if (pid !== undefined) process.kill(this.#hasProcessGroup ? -pid : pid, signal);
-    } catch {
-      // The process has just ended.
-    }
+    const child = this.#running?.child;
+    if (child?.pid === undefined) return;
+    if ('command' in this.#options) signalTree(child, signal);
+    else child.kill(signal);
   }
 
   /**
@@ -151,14 +149,15 @@ export class ServerProcess {
    */
   async freeze(): Promise<() => void> {
     const frozen = this.#running;
-    if (!hasSignals) throw new RaftError('NOT_SUPPORTED', 'Windows cannot freeze a process: use `isolate(server)`');
+    if (!hasProcessGroups)
+      throw new RaftError('NOT_SUPPORTED', 'Windows cannot freeze a process: use `isolate(server)`');
     if (frozen === null) throw new RaftError('CLOSED', 'the server is not running: restart it first');
     this.#signal('SIGSTOP');
     const resume = (): void => {
       if (this.#running === frozen) this.#signal('SIGCONT');
     };
     // `flotilla serve` is the child process itself, which cannot ignore SIGSTOP.
-    if (!this.#hasProcessGroup) return resume;
+    if (!('command' in this.#options)) return resume;
     // The first connection can arrive before the signal.
     if ((await isSilent(this.port)) || (await isSilent(this.port))) return resume;
     resume();
@@ -168,15 +167,18 @@ export class ServerProcess {
     );
   }
 
-  /** Sends a signal, and resolves when the server has ended. A server that outlasts `timeoutMs` is killed. */
+  /**
+   * Sends a signal, and resolves when the server has ended. A server that outlasts `timeoutMs` is killed.
+   * @throws Error if a process of the command survives the kill
+   */
   async end(signal: 'SIGTERM' | 'SIGKILL', timeoutMs?: number): Promise<void> {
-    const ended = this.#running?.ended;
+    if (this.#running === null) return;
+    const { ended } = this.#running;
     this.#signal(signal);
     // A frozen process handles the signal only when it resumes.
-    if (hasSignals) this.#signal('SIGCONT');
-    const timer = timeoutMs === undefined ? undefined : setTimeout(() => this.#signal('SIGKILL'), timeoutMs);
-    await ended;
-    clearTimeout(timer);
+    if (hasProcessGroups) this.#signal('SIGCONT');
+    if (signal === 'SIGTERM') return beforeDeadline(ended, timeoutMs ?? Infinity, () => this.end('SIGKILL'));
+    await waitUntil('the killed server has ended: `command` must run it as a child process', ended, killTimeoutMs);
   }
 
   /** Kills the server, and deletes its data unless the test has supplied the directory. */
