@@ -1,25 +1,43 @@
 /** Where `wrangler deploy` publishes: which Worker its arguments select, and which URL it reports. */
-import { posix } from 'node:path';
-import { parseArgs } from 'node:util';
+import { posix, resolve } from 'node:path';
 import type { Variables } from '../../../src/vite/releases/build-kind.ts';
 import { isSiteUrl } from '../../../src/vite/releases/settings.ts';
 import { defaultTarget } from '../../../src/vite/releases/site-record.ts';
+import {
+  parseWranglerArguments,
+  readWranglerConfig,
+  workerName,
+  type WranglerArguments,
+} from '../../../src/vite/releases/wrangler-config.ts';
+import { withEnvFiles } from './env-files.ts';
 
-const options = {
-  config: { type: 'string', short: 'c' },
-  env: { type: 'string', short: 'e' },
-  name: { type: 'string' },
-} as const;
+/** Returns Wrangler's environment: from `--env`, the variable `CLOUDFLARE_ENV`, or that variable in a `.env` file. */
+export function environmentOf(
+  { env, envFiles, cwd = '.' }: WranglerArguments,
+  variables: Variables,
+): string | undefined {
+  if (env !== undefined) return env;
+  const files = envFiles.length > 0 ? envFiles : ['.env', '.env.local'];
+  const paths = files.map((file) => resolve(cwd, file));
+  return withEnvFiles(variables, paths).CLOUDFLARE_ENV;
+}
 
 /** Returns the options that select the Worker, in one spelling. */
 export function targetOf(args: readonly string[], variables: Variables): string {
-  const {
-    config,
-    env = variables.CLOUDFLARE_ENV,
-    name,
-  } = parseArgs({ args: [...args], options, strict: false }).values;
-  const words = Object.entries({ config, env, name }).flatMap(([option, given]) => {
-    const value = typeof given === 'string' ? given.replace(/^=/, '').replaceAll('\\', '/') : '';
+  const parsed = parseWranglerArguments(args);
+  const cwd = resolve(parsed.cwd ?? '.') === process.cwd() ? undefined : parsed.cwd;
+  const env = environmentOf(parsed, variables);
+
+  // Workers Builds publishes to the Worker that is connected to the repository, whichever one is selected.
+  const connected = variables.WRANGLER_CI_OVERRIDE_NAME;
+  if (connected && connected === readWranglerConfig().name) {
+    const selected = parsed.name ?? workerName(readWranglerConfig(cwd, parsed.config), env);
+    if (selected !== connected) return defaultTarget;
+  }
+  const name = parsed.name && (connected ?? parsed.name);
+
+  const words = Object.entries({ cwd, config: parsed.config, env, name }).flatMap(([option, given = '']) => {
+    const value = given.replaceAll('\\', '/');
     return value === '' ? [] : [`--${option}`, posix.normalize(value)];
   });
   return words.join(' ') || defaultTarget;
