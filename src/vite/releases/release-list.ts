@@ -39,10 +39,10 @@ async function request(url: URL): Promise<string[] | null> {
 }
 
 /**
- * Returns the ids in a site's list. A site without a list has none.
+ * Returns the ids in a site's list; null if it has no list.
  * @throws Error if the answer leaves open whether there is a list
  */
-export async function fetchReleaseIds(url: URL): Promise<string[]> {
+export async function fetchReleaseIds(url: URL): Promise<string[] | null> {
   // Many CDNs ignore a request's `cache-control`, but not its query. A simple server takes that as part of the name.
-  return (await request(new URL(`?${crypto.randomUUID()}`, url))) ?? (await request(url)) ?? [];
+  return (await request(new URL(`?${crypto.randomUUID()}`, url))) ?? (await request(url));
 }
