@@ -19,6 +19,10 @@ interface BuildHost {
 
 export const isSet = (value = ''): boolean => !['', '0', 'false'].includes(value.toLowerCase());
 
+/** Returns the branch that is built, on a host that tells a preview by nothing else. */
+export const branchOf = (env: Variables): string | undefined =>
+  env.WORKERS_CI_BRANCH ?? env.CF_PAGES_BRANCH ?? (env.AWS_PULL_REQUEST_ID ? undefined : env.AWS_BRANCH);
+
 /** Never guesses `preview`: on the live site, such a build would lock everybody out of their groups. */
 function kindOfBranch(branch: string | undefined, { FLOTILLA_PRODUCTION_BRANCH: production }: Variables): BuildKind {
   if (!branch) return 'production';
@@ -26,7 +30,7 @@ function kindOfBranch(branch: string | undefined, { FLOTILLA_PRODUCTION_BRANCH: 
   if (branch === 'main' || branch === 'master') return 'production';
   throw new Refusal(
     `This host does not say whether the branch ${branch} is the live site or a preview.`,
-    "Name the live site's branch in the host's build variables, as in FLOTILLA_PRODUCTION_BRANCH=main.",
+    "Find the production branch in the host's settings, and name it in the build variable FLOTILLA_PRODUCTION_BRANCH.",
   );
 }
 

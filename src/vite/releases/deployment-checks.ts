@@ -1,8 +1,10 @@
 /** What the build of a deployment checks beyond any other build: the live site, and the types. */
 import { spawnSync } from 'node:child_process';
 import { dirname, resolve } from 'node:path';
-import { checkSite, liveSites, unknownSiteWarning } from './live-site.ts';
+import type { BuildKind } from './build-kind.ts';
+import { checkSite, liveSites, notChecked, unknownSiteWarning } from './live-site.ts';
 import { findPackage } from './packages.ts';
+import { checkPreview } from './preview-check.ts';
 import { Refusal } from './refusal.ts';
 import type { ReleaseSettings, ViteConfig } from './settings.ts';
 
@@ -12,11 +14,20 @@ const commandFile = 'dist/lib/src/node/cli.js';
 /** Returns the target of the `flotilla deploy` that has started this build, if any. */
 const deployTarget = (): string | undefined => process.env.FLOTILLA_DEPLOY_TARGET;
 
-/** @throws Refusal */
-export async function checkLiveSites(config: ViteConfig): Promise<void> {
+async function checkLiveSites(config: ViteConfig): Promise<void> {
   const sites = liveSites(config, process.env, deployTarget());
   if (sites.length === 0 && deployTarget() === undefined) config.logger.warn(`flotilla: ${unknownSiteWarning}`);
   for (const site of sites) await checkSite(config, process.env, site);
+}
+
+/** @throws Refusal if publishing this build would harm the live site */
+export async function protectLiveSite(config: ViteConfig, kind: BuildKind): Promise<void> {
+  const { env } = process;
+  if (kind === 'production') await checkLiveSites(config);
+  else if (kind === 'preview') checkPreview(config, env);
+  else if (env.WRANGLER_COMMAND === 'deploy' && !env.FLOTILLA_BUILD) {
+    config.logger.warn(`flotilla: ${notChecked}. To replace the live site, use \`npx flotilla deploy\`.`);
+  }
 }
 
 /**

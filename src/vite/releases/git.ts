@@ -52,6 +52,10 @@ export function lastCommittedText(file: string): string | null {
   return commit ? git(file, 'show', `${commit}:./${basename(file)}`) : null;
 }
 
+/** Returns whether the checkout knows a branch, its own or a remote's. */
+export const hasBranch = (cwd: string, name: string): boolean =>
+  spawnSync('git', ['show-ref', '--quiet', name], { cwd, stdio: 'ignore' }).status === 0;
+
 /** Updates the remote-tracking branches, if there is a remote that answers. */
 export function fetchBranches(cwd: string): void {
   const env = { ...process.env, GIT_TERMINAL_PROMPT: '0' };
