@@ -1,9 +1,18 @@
 /** Chooses the commands with which `flotilla deploy` checks and builds the project in the current directory. */
 import { existsSync, readFileSync } from 'node:fs';
-import { parseArgs } from 'node:util';
+import { resolve } from 'node:path';
 import { writeLines } from '../../../signaling-server/operations/output.ts';
+import type { Variables } from '../../../src/vite/releases/build-kind.ts';
 import { findPackage } from '../../../src/vite/releases/packages.ts';
 import { Refusal } from '../../../src/vite/releases/refusal.ts';
+import {
+  parseWranglerArguments,
+  readConfigFile,
+  readWranglerConfig,
+  type WranglerArguments,
+  wranglerFiles,
+} from '../../../src/vite/releases/wrangler-config.ts';
+import { environmentOf } from './wrangler-target.ts';
 
 export type Step = readonly [command: string, ...args: string[]];
 
@@ -18,10 +27,6 @@ function readManifest(): Manifest {
   return JSON.parse(readFileSync('package.json', 'utf8')) as Manifest;
 }
 
-/** Reads JSON or TOML as text, without the comments that begin a line. */
-const readSettings = (file: string): string =>
-  readFileSync(file, 'utf8').replaceAll(/^\s*(?:(?:\/\/|#).*|\/\*[^]*?\*\/)/gm, '');
-
 /** Returns the package that understands the project's components, and its command. */
 function typeChecker(): { readonly name: string; readonly step: Step } {
   const { dependencies, devDependencies } = readManifest();
@@ -31,7 +36,7 @@ function typeChecker(): { readonly name: string; readonly step: Step } {
     const file = existsSync('tsconfig.app.json') ? './tsconfig.app.json' : './tsconfig.json';
     return { name: 'svelte-check', step: installed('svelte-check', '--tsconfig', file) };
   }
-  const mode = /"references"\s*:/.test(readSettings('tsconfig.json')) ? '--build' : '--noEmit';
+  const mode = 'references' in readConfigFile('tsconfig.json') ? '--build' : '--noEmit';
   if ('vue' in packages) return { name: 'vue-tsc', step: installed('vue-tsc', mode) };
   return { name: 'typescript', step: installed('tsc', mode) };
 }
@@ -45,13 +50,9 @@ export function typeCheckSteps(): Step[] {
   return [];
 }
 
-function wranglerConfig(args: readonly string[]): string {
-  const options = { config: { type: 'string', short: 'c' } } as const;
-  const { config } = parseArgs({ args: [...args], options, strict: false }).values;
-  const names =
-    typeof config === 'string' ? [config.replace(/^=/, '')] : ['wrangler.json', 'wrangler.jsonc', 'wrangler.toml'];
-  const file = names.find((name) => existsSync(name));
-  if (file !== undefined) return file;
+function requireWranglerConfig({ config, cwd = '.' }: WranglerArguments): void {
+  const names = config ? [config] : wranglerFiles;
+  if (names.some((name) => existsSync(name) || existsSync(resolve(cwd, name)))) return;
   throw new Refusal(
     `Nothing was deployed, because there is no ${names[0]} here.`,
     'Copy wrangler.json and worker.js from node_modules/flotilla/examples/board, and set your own "name".',
@@ -59,15 +60,23 @@ function wranglerConfig(args: readonly string[]): string {
   );
 }
 
+function wranglerBuilds(args: WranglerArguments, variables: Variables): boolean {
+  const config = readWranglerConfig(args.cwd, args.config);
+  // Cloudflare's Vite plugin redirects Wrangler to a configuration that the build generates.
+  if (!args.config && existsSync(resolve(args.cwd ?? '.', '.wrangler/deploy/config.json'))) return false;
+  // An environment's `build` replaces the usual one. If only the environment has a command, it may omit the pages.
+  const build = config.env?.[environmentOf(args, variables) ?? '']?.build ?? config.build;
+  return Boolean(config.build?.command) && Boolean(build?.command);
+}
+
 /**
  * Returns the build, unless Wrangler is configured to run one. Without either, it would publish an earlier build.
  * @throws Refusal if Wrangler has no configuration
  */
-export function buildSteps(args: readonly string[]): Step[] {
+export function buildSteps(args: readonly string[], variables: Variables): Step[] {
   const { scripts } = readManifest();
-  const settings = readSettings(wranglerConfig(args));
-  // A build that follows "env" may belong to another environment. Building twice does no harm.
-  const [topLevel = ''] = settings.split(/"env"\s*:/);
-  if (/"build"\s*:\s*\{[^}]*"command"|^\[build\][^[]*^command\b/m.test(topLevel)) return [];
+  const parsed = parseWranglerArguments(args);
+  requireWranglerConfig(parsed);
+  if (wranglerBuilds(parsed, variables)) return [];
   return [scripts?.build === undefined ? installed('vite', 'build') : ['npm', 'run', 'build']];
 }
