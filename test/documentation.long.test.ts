@@ -189,6 +189,7 @@ test('JavaScript, HTML and framework code blocks appear only on the pages that b
     'docs/guides/react.md',
     'docs/guides/rooms.md',
     'docs/guides/routing.md',
+    'docs/guides/vite.md',
     'docs/guides/vue-and-svelte.md',
     'docs/teaching.md',
     'docs/tutorial.md',
@@ -197,6 +198,12 @@ test('JavaScript, HTML and framework code blocks appear only on the pages that b
     others.map(({ name }) => name.split(':')[0] ?? '').filter((page) => !page.startsWith('examples/')),
   );
   expect([...pages].toSorted()).toEqual(known);
+});
+
+test('the shell in the guide to Vite is that of the templates, which e2e/fast-start.spec.ts runs', () => {
+  const shells = blocks.filter(({ name, language }) => name.includes('vite.md') && language === 'html');
+  const page = readFileSync('templates/shared/index.html', 'utf8').replaceAll(/^ +/gm, '');
+  expect(shells.map(({ code }) => page.includes(code))).toEqual([true]);
 });
 
 /** Imports the code block of `page` that contains `words`. */
