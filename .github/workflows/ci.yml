@@ -20,7 +20,7 @@ jobs:
   readme:
     name: README on ${{ matrix.os }}, Node ${{ matrix.node }}
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 30
+    timeout-minutes: 40
     strategy:
       fail-fast: false
       matrix:
@@ -35,6 +35,9 @@ jobs:
           node-version: ${{ matrix.node }}
       - run: npm ci
       - run: npm test
+      - name: Create, release, build, serve, back up and restore a project
+        if: ${{ !cancelled() }}
+        run: npx vitest run test/cli/portable.real.test.ts
       - name: npm start serves the demo
         shell: bash
         run: |
