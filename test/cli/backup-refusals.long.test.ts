@@ -133,6 +133,14 @@ test('a rollback is not sent for a deleted group, or if the current state cannot
   expect(send).not.toHaveBeenCalled();
 });
 
+test('a rollback is not sent for a group with another secret', async () => {
+  const site = await backedUp();
+  const [one, other] = site.ids;
+  const { database } = site.core.deps;
+  await database.updateGroup(one, { access: (await database.group(other))?.access ?? expect.unreachable() });
+  await expect(rollBack(storeOf(site, one))).rejects.toThrow("no group with the file's secret");
+});
+
 test('a rollback whose response is lost does not claim that nothing was changed', async () => {
   const site = await backedUp();
   site.intercept = ({ method }, answer) => (method === 'PUT' ? new Response('') : answer);

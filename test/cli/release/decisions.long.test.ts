@@ -153,6 +153,18 @@ describe('a merge', () => {
     expect([...(await project.head()).conversions.keys()]).toEqual([euros]);
   });
 
+  test('takes a migration that another file defines for a real one', async () => {
+    const { project, first } = await released();
+    project.write({
+      'src/convert.ts': `export function migrate(state) { ${toCents} }`,
+      'src/step.ts': "export { migrate } from './convert.ts';",
+    });
+    await project.freeze({ version: 1002, parents: [first], conversions: 'src/step.ts' });
+    project.set('limit', 6);
+    await project.freeze({ version: 1002, parents: [first] });
+    expect(await project.refusal()).toContain('step.ts: other groups pass this migration');
+  });
+
   test('asks both branches if a draft is older than the merge', async () => {
     const { project, first } = await released();
     project.set('limit', 6);

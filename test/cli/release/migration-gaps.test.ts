@@ -52,6 +52,15 @@ describe('going back', () => {
     ['a factor that was edited since', 'f(x, 1)', 'f(x * 100, 1)', 'f(round(x * 100), 2)', 'f(x, 2)'],
     ['a new statement', 'x => { f(1) }', 'x => { x *= 100; f(1) }', 'x => { x *= 100; f(2) }', 'x => { f(2) }'],
     ['a deleted statement', 'x /= 100; f(1)', 'f(1)', 'f(2)', 'x /= 100; f(2)'],
+    [
+      'a moved constant',
+      box(1, 5),
+      box(100, 5),
+      'const limit = 6; const unit = 1000;',
+      'const limit = 7; const unit = 1;',
+    ],
+    ['a constant that was exported since', 'let a = 1', 'let a = 100', 'export let a = 1000', 'export let a = 1'],
+    ['a property', 'f({ a: 1 })', 'f({ a: 100 })', 'f({ a: 1000 })', 'f({ b: 2, a: 1 })'],
     ['an order', 'f([a, b])', 'f([b, a])', 'f([b, a, c])', 'f([a, b, c])'],
     [
       'an import',

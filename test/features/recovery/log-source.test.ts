@@ -4,13 +4,17 @@ import { decodeOutline, endOf } from '../../../src/features/recovery/log-parts.t
 import { LogSource } from '../../../src/features/recovery/log-source.ts';
 import type { GroupId } from '../../../src/ids.ts';
 import type { GroupRecord } from '../../../src/storage/database.ts';
+import type { LogRequest } from '../../../src/transport/messages.ts';
 import { Tabs } from '../../host/tabs.ts';
 
 const recovery = (letter: string) => ({ id: letter.repeat(22) as GroupId, index: 1, term: 1 });
 const surviving = [recovery('s')];
 
-/** Asks a member for its outline, and returns the last index in each response. */
-async function offeredBy(storedRecord: (record: GroupRecord) => GroupRecord | null): Promise<number[]> {
+/** Sends a member a first request, and returns the last index of each outline that comes back. */
+async function offeredBy(
+  storedRecord: (record: GroupRecord) => GroupRecord | null,
+  part: LogRequest['part'] = 'outline',
+): Promise<number[]> {
   const tabs = new Tabs();
   const { hosts, groups } = await tabs.gather(2);
   const [asking, asked] = hosts.map((host) => host.internals().groups.get(groups[0]?.id ?? expect.fail()));
@@ -26,15 +30,18 @@ async function offeredBy(storedRecord: (record: GroupRecord) => GroupRecord | nu
   const { links } = asking.replicas.networked.connections;
   const route = { from: asking.record.member, to: asked.record.member };
   const { link } = links.newestTo(route.to) ?? expect.fail();
-  links.sendOver(link, { kind: 'LogRequest', ...route, part: 'outline', at: 0 }, 'control');
+  links.sendOver(link, { kind: 'LogRequest', ...route, part, at: 0 }, 'control');
   await tabs.pass(1000);
   return ends;
 }
 
-test('I10 offers a log of the current generation', async () => {
-  const [end] = await offeredBy((record) => ({ ...record, generation: surviving }));
-  expect(end).toBeGreaterThan(0);
-});
+test.each(['outline', 'entries', 'snapshot'] as const)(
+  'I10 outlines a current log when first asked for its %s',
+  async (part) => {
+    const [end] = await offeredBy((record) => ({ ...record, generation: surviving }), part);
+    expect(end).toBeGreaterThan(0);
+  },
+);
 
 test.each<[string, (record: GroupRecord) => Partial<GroupRecord>]>([
   ['a recovery has left behind', ({ member }) => ({ staleLog: { member, recoveries: 0 } })],
