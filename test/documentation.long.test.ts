@@ -200,7 +200,7 @@ test('JavaScript, HTML and framework code blocks appear only on the pages that b
   expect([...pages].toSorted()).toEqual(known);
 });
 
-test('the shell in the guide to Vite is that of the templates, which e2e/fast-start.spec.ts runs', () => {
+test('the shell in the guide to Vite is that of the templates, which browser tests run', () => {
   const shells = blocks.filter(({ name, language }) => name.includes('vite.md') && language === 'html');
   const page = readFileSync('templates/shared/index.html', 'utf8').replaceAll(/^ +/gm, '');
   expect(shells.map(({ code }) => page.includes(code))).toEqual([true]);
