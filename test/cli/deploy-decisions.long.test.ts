@@ -1,4 +1,4 @@
-/** What `flotilla deploy` checks, runs and records. Its `npx` is a script that logs each step, and publishes nothing. */
+/** What `flotilla deploy` checks, runs and records. Its `npx` only logs each step, and publishes nothing. */
 import { chmodSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';

@@ -70,7 +70,9 @@ export class Workerd {
     const all = { FLOTILLA_KEY: await generateKey(), REFUSED_TOKEN: 'nobody', ...vars };
     const own = { main: 'worker.js', no_bundle: true, vars: all, ...(entry === testWorker && withMirror) };
     writeFileSync(join(folder, 'worker.js'), bundleOf(entry));
-    writeFileSync(join(folder, 'wrangler.json'), JSON.stringify({ ...example, ...own, ...config }));
+    // workerd refuses `previews`, which only Wrangler knows.
+    const settings = { ...example, ...own, ...config, previews: undefined };
+    writeFileSync(join(folder, 'wrangler.json'), JSON.stringify(settings));
     prepare?.(join(folder, 'data'));
     workerd.#inspectorPort = inspectorPort;
     workerd.port = await freePort();

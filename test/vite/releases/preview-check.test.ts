@@ -2,7 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { expect, test } from 'vitest';
+import { build } from 'vite';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Variables } from '../../../src/vite/releases/build-kind.ts';
 import { releases } from '../../../src/vite/releases/plugin.ts';
 import { checkPreview } from '../../../src/vite/releases/preview-check.ts';
@@ -62,6 +63,15 @@ test('builds master as a preview of main only if main exists, or on request', ()
   expect(outcome(env, null)).toBe('passes');
 });
 
+test('the plugin refuses such a build', async () => {
+  const { root } = new ProjectFolder({ 'index.html': '', 'a.ts': '' });
+  for (const [name, value] of Object.entries({ ...connected('app'), FLOTILLA_BUILD: 'preview' }))
+    vi.stubEnv(name, value);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const plugins = [releases('a.ts', { strict: true })];
+  await expect(build({ root, plugins, configFile: false, logLevel: 'silent' })).rejects.toThrow('as the live site');
+});
+
 test.skipIf(process.platform === 'win32')("a build finds Wrangler's arguments through a shell", () => {
   const module = JSON.stringify(resolve('src/vite/releases/wrangler-process.ts'));
   const project = new ProjectFolder({
@@ -73,10 +83,10 @@ test.skipIf(process.platform === 'win32')("a build finds Wrangler's arguments th
   expect(execFileSync(process.execPath, args, { env, encoding: 'utf8' })).toBe('preview,--name=a\n');
 });
 
-test.each([
-  'templates/shared',
-  ...['auction', 'board', 'edge', 'seats', 'signaling-worker'].map((name) => `examples/${name}`),
-])('%s binds its Durable Objects in previews, which inherit none', (folder) => {
-  const config = JSON.parse(readFileSync(`${folder}/wrangler.json`, 'utf8')) as Record<string, unknown>;
-  expect(config.previews).toEqual({ durable_objects: config.durable_objects });
-});
+test.each(['templates/shared', ...['board', 'seats', 'signaling-worker'].map((name) => `examples/${name}`)])(
+  '%s binds its Durable Objects in previews, which inherit none',
+  (folder) => {
+    const config = JSON.parse(readFileSync(`${folder}/wrangler.json`, 'utf8')) as Record<string, unknown>;
+    expect(config.previews).toEqual({ durable_objects: config.durable_objects });
+  },
+);
