@@ -29,6 +29,7 @@ const described: Readonly<Record<string, string>> = {
   'guides/signaling-worker.md#Options': 'flotilla/signaling-worker SignalingWorkerOptions',
   'guides/tuning.md#Heartbeat interval and election timeout': 'flotilla TimingOptions',
   'guides/tuning.md#Snapshots': 'flotilla CreateOptions.snapshots',
+  'guides/vite.md#Fast start': 'flotilla/vite FastStartOptions',
   'guides/vite.md#Releases': 'flotilla/vite ReleasesOptions',
 };
 const serveFlags = 'self-hosting.md#Server options';
