@@ -1,5 +1,5 @@
 /** What the operating system offers to tests. Linux has all of it, so a failed probe cannot skip a test there. */
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -12,7 +12,7 @@ function mayCreateSymlink(): boolean {
   const folder = mkdtempSync(join(tmpdir(), 'flotilla-link-'));
   try {
     symlinkSync(folder, join(folder, 'link'));
-    return true;
+    return existsSync(join(folder, 'link'));
   } catch {
     return false;
   } finally {
