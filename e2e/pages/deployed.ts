@@ -50,6 +50,7 @@ const uses: Record<Exclude<keyof Counter, InternalMember>, (group: Counter) => u
   status: (group) => group.status(),
   sinceLeaderContact: (group) => group.sinceLeaderContact(),
   metrics: (group) => group.metrics(),
+  describe: (group) => group.describe(),
   diagnose: (group) => group.diagnose(),
   digest: (group) => group.digest(),
   log: (group) => group.log(10),

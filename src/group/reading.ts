@@ -2,10 +2,11 @@
  * Implements `group.read`, `barrier` and `waitFor`. The selector runs synchronously when the member reports that a read
  * is ready, so the returned value and index always match.
  */
-import { validateFunction, callOptions, oneOf, integerInRange } from '../arguments.ts';
+import { validateFunction, callOptions, flag, oneOf, integerInRange } from '../arguments.ts';
 import type { Index } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';
 import type { Member } from '../member/member.ts';
+import type { Proposing } from './proposing.ts';
 import { type CallOptions, callValidators, type Calls, validateCallOptions, throwIfAborted } from './calls.ts';
 
 /** Options of `group.read`. */
@@ -21,6 +22,15 @@ export interface ReadOptions extends CallOptions {
   readonly consistency?: 'linearizable' | 'local';
 }
 
+/** Options of `group.barrier`. */
+export interface BarrierOptions extends CallOptions {
+  /**
+   * Whether to wait first for the outcome of every command that is pending in this tab at the call, including restored
+   * commands. A command that fails does not fail the barrier. The timeout covers the whole call. Default: false.
+   */
+  readonly includePending?: boolean | undefined;
+}
+
 /** The result of `group.read`. */
 export interface ReadResult<Value> {
   /** The state, or the value that the selector returned. */
@@ -31,7 +41,10 @@ export interface ReadResult<Value> {
 
 type ReadMember<State> = Pick<Member<State, never, unknown>, 'refusal' | 'state' | 'appliedIndex' | 'read'>;
 
-const validateOptions = callOptions<ReadOptions>({ ...callValidators, consistency: oneOf('linearizable', 'local') });
+const readValidators = { ...callValidators, consistency: oneOf('linearizable', 'local') };
+const validateOptions = callOptions<ReadOptions>(readValidators);
+// Released versions accept `consistency` here, although their types omit it.
+const validateBarrierOptions = callOptions<BarrierOptions & ReadOptions>({ ...readValidators, includePending: flag });
 const validateIndex = integerInRange(0);
 
 export class Reading<State> {
@@ -55,6 +68,33 @@ export class Reading<State> {
       return select();
     }
     return this.#calls.run(options, (done, failed) => this.#readLinearizably(select, done, failed));
+  }
+
+  /** Resolves with the applied index after a linearizable read, which `includePending` delays. */
+  async barrier(given: BarrierOptions, proposing: Pick<Proposing<never, unknown>, 'whenSettled'>): Promise<Index> {
+    const { includePending, ...options } = validateBarrierOptions(given);
+    if (includePending !== true) return (await this.read(() => null, options)).index;
+    return this.#calls.run(options, (done, failed) => {
+      let isWaiting = true;
+      let cancelRead: ((error: RaftError) => void) | undefined;
+      // The commands of a halted member can stay in its outbox without an outcome.
+      const stopWatching = this.#calls.when(
+        () => false,
+        (error) => {
+          isWaiting = false;
+          if (error !== null) failed(error);
+        },
+      );
+      void proposing.whenSettled().then(() => {
+        stopWatching();
+        if (isWaiting) cancelRead = this.#readLinearizably(() => this.#member().appliedIndex, done, failed);
+      });
+      return (error) => {
+        isWaiting = false;
+        stopWatching();
+        cancelRead?.(error);
+      };
+    });
   }
 
   /** Resolves with the applied index, once that is at least `index`. */

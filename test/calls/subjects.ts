@@ -31,8 +31,9 @@ export function ofGroup(group: List): Subject[] {
       object: group,
       calls: {
         ...store,
-        barrier: { right: [later], isAsync: true },
+        barrier: { right: [{ ...later, includePending: true }], isAsync: true },
         commands: { right: [{ from: 1, signal }] },
+        describe: { right: [] },
         diagnose: { right: [{ signal }], isAsync: true },
         dismissSplit: { right: [] },
         listCopies: { right: [], isAsync: true },

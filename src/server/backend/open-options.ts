@@ -16,6 +16,7 @@ const notForBackends = [
   'earlyCommit',
   'logger',
   'timing',
+  'maxAppendBytes',
   'snapshots',
   'compression',
   'history',
