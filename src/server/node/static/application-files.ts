@@ -144,6 +144,8 @@ async function find(site: Site, path: string, attempt = 1): Promise<OpenFile | n
   const root = await realpath(site.directory);
   const resolved = await realpath(join(root, path));
   if (resolved !== root && !resolved.startsWith(root.endsWith(sep) ? root : root + sep)) return null;
+  // Windows also opens `.env` by its short name, `ENV~1`.
+  if (/~\d/.test(path) && isHidden(resolved.slice(root.length))) return null;
   // Checked before `open`: closing any descriptor of LevelDB's LOCK file would release the lock of this process.
   const stats = await lstat(resolved, { bigint: true });
   if (await site.privatePaths.includes(resolved, stats)) return null;

@@ -153,3 +153,16 @@ test.skipIf(isWindows)('does not wait for a named pipe', async () => {
   await project.serve();
   await project.expectHidden('/pipe');
 });
+
+testWithLinks('does not serve a hidden file under its short name on Windows, which a link imitates', async () => {
+  const project = new Project();
+  project.write('.env');
+  project.write('.git/config');
+  project.write('chunk~1.js', 'public');
+  project.link('ENV~1', '.env');
+  project.link('GIT~1', '.git');
+  await project.serve();
+  expect(await project.get('/ENV~1')).toBe(404);
+  expect(await project.get('/GIT~1/config')).toBe(404);
+  expect(await project.get('/chunk~1.js')).toBe('public');
+});
