@@ -66,7 +66,10 @@ const lookUpChapters = [
     ...guides('backend', 'accounts', 'change-feed', 'postgresql', 'edge'),
   ]),
   chapter('Reference', ['api', 'errors', 'glossary', 'changelog']),
-  chapter('Raft controls', guides('tuning', 'persistent-machines', 'custom-storage', 'custom-transport')),
+  chapter(
+    'Raft controls',
+    guides('tuning', 'three-servers', 'persistent-machines', 'custom-storage', 'custom-transport'),
+  ),
   chapter('Examples', ['examples', ...inFolder('examples')]),
   chapter('Types and commands', inFolder('reference')),
   chapter('Internals', ['architecture', ...inFolder('internals'), 'contributing', 'security-policy']),
