@@ -6,7 +6,7 @@ import { SiteFolder } from '../../src/cli/backup/site-folder.ts';
 import { WorkerClient } from '../../src/cli/backup/worker-client.ts';
 import { emptyState } from '../../src/core/initial-state.ts';
 import type { GroupId } from '../../src/ids.ts';
-import type { RestorePlan } from '../../src/server/hosting/backup/site-transfer.ts';
+import type { RestorePlan, Site } from '../../src/server/hosting/backup/site-transfer.ts';
 import { storeNewMember } from '../../src/storage/new-member.ts';
 import { plain } from '../machine/releases/lists.ts';
 import { openCore, withHost } from '../server/hosting/fixture.ts';
@@ -37,6 +37,24 @@ test('of the groups that the Worker lacks, only an empty one has expired', async
   expect((await site.backUp()).output).not.toContain(empty);
   expect(await restoredIds(site)).toEqual([used]);
   expect(await site.restore()).toMatchObject({ status: 0 });
+});
+
+test.each(['unchanged', 'with a command'])('an expired group that returns %s is restored again', async (kind) => {
+  const site = await BackupSite.start();
+  const [id, other] = site.ids;
+  await emptyStore(site, id);
+  await site.core.deps.index.update(id, { usedAt: 100 });
+  await site.backUp();
+  site.intercept = async (_, answer) => {
+    site.heal();
+    const listed = (await answer.json()) as Site;
+    return Response.json({ ...listed, groups: listed.groups.filter((group) => group.id !== id) });
+  };
+  await site.backUp();
+  expect(await restoredIds(site)).toEqual([other]);
+  if (kind === 'with a command') await site.write(id, 'two');
+  await site.backUp();
+  expect((await restoredIds(site)).sort()).toEqual(site.ids);
 });
 
 test('a group has not expired if a partial copy has only its earlier, empty store', async () => {
@@ -70,7 +88,7 @@ test('a group that was in use at two backups is outdated if the second has faile
   expect(await site.backUp()).toMatchObject({ named: [id] });
 });
 
-test('the permissions in a log are restored even without its store', async () => {
+test('the permissions in a log are restored even without its store, unless the Worker has had later ones', async () => {
   const site = await BackupSite.start();
   const { database } = site.core.deps;
   await site.core.close();
@@ -80,9 +98,22 @@ test('the permissions in a log are restored even without its store', async () =>
     return group.id;
   });
   site.core = await openCore(database);
-  await site.backUp();
-  const { absent } = await planOf(site, site.copy(`${id}.2`));
-  expect(absent).toMatchObject([[id, { checkpoint: expect.objectContaining({}) as unknown }]]);
+  const { index } = site.core.deps;
+  await index.update(id, { usedAt: null });
+  const savedCheckpoint = async () => {
+    await site.backUp();
+    const { absent } = await planOf(site, site.copy(`${id}.2`));
+    return new Map(absent).get(id)?.checkpoint ?? expect.unreachable();
+  };
+  const inWorker = vi.spyOn(index, 'checkpoint').mockResolvedValue(null);
+  const replayed = await savedCheckpoint();
+  expect(replayed.table?.length).toBeGreaterThan(0);
+
+  const later = { ...replayed, index: replayed.index + 1 };
+  for (const checkpoint of [later, null]) {
+    inWorker.mockResolvedValue(checkpoint);
+    expect(await savedCheckpoint()).toEqual(later);
+  }
 });
 
 test('a deleted group stays deleted without the inventory', async () => {

@@ -10,6 +10,7 @@ import { readStore } from '../../src/server/hosting/recovery/store-replay.ts';
 import { diskFiles } from '../../src/server/node/disk-files.ts';
 import { storeNewMember } from '../../src/storage/new-member.ts';
 import { groupId, temporaryFolder } from '../server/hosting/fixture.ts';
+import { ProjectFolder } from '../vite/releases/project-folder.ts';
 import { BackupSite } from './backup-site.ts';
 
 const ending = (status: number, text: string): object => ({ status, output: expect.stringContaining(text) as unknown });
@@ -35,6 +36,32 @@ test('a backup leaves a folder with other files alone, and a restore refuses it'
   expect(await site.backUp()).toMatchObject(ending(2, 'neither empty nor a backup'));
   expect(readdirSync(site.folder)).toEqual(['notes.txt']);
   expect(await site.restore(site.folder, { moved: true })).toMatchObject(ending(2, 'has no backup'));
+});
+
+test.each(['public', 'dist'])('a backup writes no keys into %s/, which a deployment publishes', async (folder) => {
+  const site = await BackupSite.start();
+  const project = new ProjectFolder();
+  project.enter();
+  site.folder = `${folder}/backup`;
+  expect(await site.backUp()).toMatchObject(ending(2, 'would publish'));
+  expect(project.has(folder)).toBe(false);
+  site.folder = `${folder}-backup`;
+  expect(await site.backUp()).toMatchObject({ status: 0 });
+});
+
+test.each([
+  ['another format', { format: 'future' }, 'has no backup routes'],
+  ['an invalid group', { groups: [{ id: 'no id' }] }, 'invalid group id'],
+  ['an invalid deletion', { tombstones: [['no id', []]] }, 'invalid group id'],
+])('a backup writes nothing if the list of the Worker has %s', async (_, fields, reason) => {
+  const site = await BackupSite.start();
+  site.folder = temporaryFolder();
+  site.intercept = async (_request, answer) => {
+    site.heal();
+    return Response.json({ ...((await answer.json()) as object), ...fields });
+  };
+  expect(await site.backUp()).toMatchObject(ending(2, reason));
+  expect(readdirSync(site.folder)).toEqual([]);
 });
 
 test('a Worker with other keys cannot replace a backup, and gets it only at its address or with `moved`', async () => {
@@ -155,4 +182,22 @@ test('a rollback to another file is not taken for a repetition', async () => {
   await site.backUp();
   for (const file of [storeOf(site, id), earlier]) expect(await rollBack(file)).toBe(true);
   expect((await site.core.deps.database.group(id))?.generation).toHaveLength(2);
+});
+
+test.each([
+  ['at another index', { index: -1, term: 0 }, []],
+  ['in another term', { index: 0, term: 1 }, []],
+  ['on another side of a split', { index: 0, term: 0 }, [{ id: groupId('s'), index: 1, term: 1 }]],
+])('a rollback is no repetition of a recovery %s', async (_, offset, generation) => {
+  const site = await BackupSite.start();
+  const [id] = site.ids;
+  const { database } = site.core.deps;
+  await database.updateGroup(id, { generation });
+  await site.backUp();
+  const stored = await readStore(database, (await database.group(id)) ?? expect.unreachable());
+  const { index, term } = stored?.state.entries.at(-1) ?? expect.unreachable();
+  const recovery = { id: groupId('r'), index: index + offset.index, term: term + offset.term };
+  await database.updateGroup(id, { generation: [recovery] });
+  expect(await rollBack(storeOf(site, id))).toBe(true);
+  expect((await database.group(id))?.generation?.length).toBeGreaterThan(1);
 });

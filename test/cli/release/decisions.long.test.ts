@@ -115,6 +115,20 @@ describe('a migration', () => {
     expect((await project.head()).parents).toMatchObject([{ id: first }, { id: second }]);
   });
 
+  test('needs its reverse if a value in a JSON file goes back, but not if another one changes', async () => {
+    const project = new LedgerProject();
+    project.edit(project.file, /const unit[^]*= 5;/, "import data from './data.json';\nconst { unit, limit } = data;");
+    const save = (unit: number, limit: number) => project.write({ 'src/data.json': JSON.stringify({ unit, limit }) });
+    save(1, 5);
+    const first = await project.freeze();
+    save(100, 5);
+    await project.freezeMigration(first);
+    save(100, 6);
+    expect(await project.release()).toContain('Released');
+    save(1, 6);
+    expect(await project.refusal()).toContain('these groups have passed this migration');
+  });
+
   test('is restored after the revert of its commit, and needs its reverse', async () => {
     const { project, first } = await released();
     project.commit();
@@ -197,6 +211,28 @@ describe('deployed rules without a release', () => {
   });
 });
 
+describe('an adoption', () => {
+  const secondMachine = "export const other = defineMachine({ name: 'other', initial: 0, apply: () => ({}) });\n";
+
+  test('freezes only the named one of two configured machines', async () => {
+    const project = new LedgerProject();
+    project.write({ [project.file]: project.read(project.file) + secondMachine });
+    project.configure({}, { export: 'other', folder: 'others' });
+    expect(await project.refusal({ adopt: true })).toContain('Name the machine to adopt');
+    await project.release({ adopt: true, export: 'other' });
+    expect([project.ids().length, project.ids('others').length]).toEqual([0, 1]);
+  });
+
+  test('without the plugin does not guess between two exports, and asks for a plugin for the named one', async () => {
+    const project = new LedgerProject();
+    project.edit(project.file, 'export const machine', `${secondMachine}export const ledger`);
+    project.configure();
+    await expect(project.release({ adopt: true }, project.file)).rejects.toThrow('Add --export');
+    const output = await project.release({ adopt: true, export: 'ledger' }, project.file);
+    expect(output).toContain("releases('src/rules.ts', { export: 'ledger' })");
+  });
+});
+
 describe('a new shape that shows only in the types', () => {
   async function withField(field: string): ReturnType<typeof released> {
     const { project, first } = await released();
@@ -216,6 +252,29 @@ describe('a new shape that shows only in the types', () => {
     const { project, first } = await withField('tags: string[]');
     expect(await project.refusal()).toMatch(/state\.payments\[\]\.tags[^]*command\.tags/);
     expect(project.read(draftOf(first))).toContain('may already have the new shape');
+  });
+
+  test('needs a migration if an optional field of an item is renamed', async () => {
+    const project = new LedgerProject();
+    project.installTypeScript();
+    project.edit('src/payment.ts', ' }', '; note?: string }');
+    await project.freeze();
+    project.edit('src/payment.ts', 'note', 'remark');
+    expect(await project.refusal()).toContain('state.payments[].note: the new state has no place');
+  });
+
+  test('is compared with each branch of a merge, after the migration of that branch', async () => {
+    const { project, first } = await released();
+    project.installTypeScript();
+    project.set('limit', 6);
+    const one = await project.freeze({ version: 1002, parents: [first] });
+    project.set('limit', 7);
+    const other = await project.freeze({ version: 1003, parents: [first] });
+    project.edit('src/payment.ts', ' }', '; note: string }');
+    project.write({ [draftOf(one)]: "export const migrateCommand = () => ({ euros: 0, note: '' });" });
+    const [forOne, forOther] = (await project.refusal()).split(`Complete ${draftOf(other)}`);
+    expect(forOne).not.toContain('command.note');
+    expect(forOther).toContain('command.note');
   });
 
   test('is refused with a migration that does not compile', async () => {

@@ -64,10 +64,10 @@ export class LedgerProject extends FrozenProject {
   }
 
   /** Runs the command, and returns its output. */
-  async release(options: CommandOptions = {}): Promise<string> {
+  async release(options: CommandOptions = {}, file?: string): Promise<string> {
     const output: string[] = [];
     const cwd = vi.spyOn(process, 'cwd').mockReturnValue(this.root);
-    await release(undefined, options, (...lines) => output.push(...lines)).finally(() => cwd.mockRestore());
+    await release(file, options, (...lines) => output.push(...lines)).finally(() => cwd.mockRestore());
     return output.join('\n');
   }
 

@@ -61,6 +61,13 @@ describe('going back', () => {
     ],
     ['a constant that was exported since', 'let a = 1', 'let a = 100', 'export let a = 1000', 'export let a = 1'],
     ['a property', 'f({ a: 1 })', 'f({ a: 100 })', 'f({ a: 1000 })', 'f({ b: 2, a: 1 })'],
+    [
+      'a case',
+      'switch (x) { case "pay": f(1) }',
+      'switch (x) { case "pay": f(100) }',
+      'switch (x) { case "pay": f(1000) }',
+      'switch (x) { case "tip": f(2); case "pay": f(1) }',
+    ],
     ['an order', 'f([a, b])', 'f([b, a])', 'f([b, a, c])', 'f([a, b, c])'],
     [
       'an import',

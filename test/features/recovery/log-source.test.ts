@@ -1,9 +1,11 @@
 /** Which log a member offers to a recovery, between real hosts in virtual time. */
 import { expect, test, vi } from 'vitest';
+import { emptyState } from '../../../src/core/initial-state.ts';
 import { decodeOutline, endOf } from '../../../src/features/recovery/log-parts.ts';
 import { LogSource } from '../../../src/features/recovery/log-source.ts';
 import type { GroupId } from '../../../src/ids.ts';
-import type { GroupRecord } from '../../../src/storage/database.ts';
+import type { Database, GroupRecord } from '../../../src/storage/database.ts';
+import { noSnapshot } from '../../../src/storage/new-member.ts';
 import type { LogRequest } from '../../../src/transport/messages.ts';
 import { Tabs } from '../../host/tabs.ts';
 
@@ -14,12 +16,14 @@ const surviving = [recovery('s')];
 async function offeredBy(
   storedRecord: (record: GroupRecord) => GroupRecord | null,
   part: LogRequest['part'] = 'outline',
+  overrides: { readonly wholeLog?: Database['wholeLog'] } = {},
 ): Promise<number[]> {
   const tabs = new Tabs();
   const { hosts, groups } = await tabs.gather(2);
   const [asking, asked] = hosts.map((host) => host.internals().groups.get(groups[0]?.id ?? expect.fail()));
   if (asking === undefined || asked === undefined) expect.fail();
   vi.spyOn(asked.platform.database, 'group').mockImplementation(() => Promise.resolve(storedRecord(asked.record)));
+  Object.assign(asked.platform.database, overrides);
 
   const ends: number[] = [];
   const receiver = asking.features.find((feature) => feature instanceof LogSource) ?? expect.fail();
@@ -56,4 +60,23 @@ test('I10 offers an empty log for a deleted group, but does not answer after a f
     throw new Error('the disk has failed');
   };
   expect(await offeredBy(failingRead)).toEqual([]);
+});
+
+function storeEndingAt(index: number): Database['wholeLog'] {
+  const entry = { kind: 'empty', term: 1, data: new Uint8Array(0) } as const;
+  const entries = Array.from({ length: index }, (_, i) => ({ ...entry, index: i + 1 }));
+  return () => Promise.resolve({ state: { ...emptyState([]), entries }, read: noSnapshot });
+}
+
+test.each([
+  ['cannot read a whole log', undefined],
+  ['has no store', () => Promise.resolve(null)],
+  ['has an empty store', storeEndingAt(0)],
+])('I10 offers the running log if the database %s', async (_, wholeLog) => {
+  const [end] = await offeredBy((record) => record);
+  expect(await offeredBy((record) => record, 'outline', { wholeLog })).toEqual([end]);
+});
+
+test('I10 offers the stored log if it is ahead of the running one', async () => {
+  expect(await offeredBy((record) => record, 'outline', { wholeLog: storeEndingAt(100) })).toEqual([100]);
 });
