@@ -115,6 +115,8 @@ class Opening {
   readonly #ending = new AbortController();
   readonly #ignored: IgnoredChanges;
   readonly #opened: Promise<AnyGroup>;
+  /** A group of an earlier release, or an application's stand-in for one, cannot announce its release. */
+  #group: { readonly control?: Partial<AnyGroup['control']> } | null = null;
   #isSettled = false;
   #token: unknown;
 
@@ -127,6 +129,7 @@ class Opening {
       (group) => {
         const { signal } = this.#ending;
         const report = (stopped: RaftError | null): void => this.#report({ status: 'open', group, stopped, reopen });
+        this.#group = group;
         this.#ignored.opened(group);
         // An application's stand-in for a group may have no events.
         const unsubscribe = signal.aborted ? undefined : (group as Partial<AnyGroup>).on?.('stopped', report);
@@ -171,7 +174,15 @@ class Opening {
 
   end(): void {
     this.#ending.abort();
-    void this.#opened.then(close, () => undefined);
+    // The group closes a microtask later, so that a remount can reuse its host. Its tab options end now.
+    const withdraw = this.#group?.control?.announceRelease?.();
+    void this.#opened.then(
+      (group) => {
+        withdraw?.();
+        close(group);
+      },
+      () => undefined,
+    );
   }
 }
 

@@ -357,6 +357,9 @@ export function hooksFor<State, Command, Result, Value = unknown>(
   };
 }
 
+/** Ends the attempts whose effects were just cleaned up. They wait a microtask, because StrictMode remounts them. */
+const pendingEnds = new Set<() => void>();
+
 /**
  * Opens a group on mount and closes it on unmount, once its pending commands have settled or 10 s have passed.
  * Safe under StrictMode: an immediate remount reuses the group. See `docs/guides/react.md` in this package.
@@ -402,6 +405,8 @@ export function useOpenGroup<State, Command, Result, Value>(
     const changed = (outcome: AnyOpenGroup): void => {
       if (all.get(key)?.users !== 0) setKnown({ key, outcome });
     };
+    // A new group must not inherit the tab options of the group that it replaces.
+    if (!all.has(key)) for (const end of pendingEnds) end();
     const shared = all.get(key) ?? { attempt: new OpenAttempt({ ...newest.current, edition, changed }), users: 0 };
     all.set(key, shared);
     shared.users++;
@@ -409,13 +414,16 @@ export function useOpenGroup<State, Command, Result, Value>(
     if (shared.attempt.outcome !== stillOpening) changed(shared.attempt.outcome);
     return () => {
       shared.users--;
-      queueMicrotask(() => {
+      const end = (): void => {
+        pendingEnds.delete(end);
         if (shared.users > 0 || all.get(key) !== shared) return;
         all.delete(key);
         // A hidden <Activity> retains its state, and must not show the closed group when it is revealed.
         setKnown((now) => (now?.key === key ? null : now));
         shared.attempt.end();
-      });
+      };
+      pendingEnds.add(end);
+      queueMicrotask(end);
     };
   }, [key]);
   return known?.key === key ? (known.outcome as OpenGroupResult<State, Command, Result, Value>) : stillOpening;
