@@ -3,7 +3,7 @@
  * `node-datachannel`, and persistent storage requires `classic-level`.
  */
 import { resolve } from 'node:path';
-import { callOptions, invalid } from '../arguments.ts';
+import { callOptions, invalid, validateSignal } from '../arguments.ts';
 import {
   type CallOptions,
   callValidators,
@@ -25,15 +25,19 @@ import {
   isImmediate,
   signalingIn,
   type UseHost,
+  waitForState,
 } from '../host/public-api.ts';
+import { type ListedGroup, listStored, storedGroup } from '../host/stored-groups.ts';
 import { enterRoom, type NamedRoomOptions, roomValidators } from '../features/rooms/enter-room.ts';
 import { validateFile, validateAddress, validateRestoreKind } from '../host/opening-options.ts';
 import { serverKeyOf } from '../identity/invite.ts';
+import { type GroupId, validateGroupId } from '../ids.ts';
 import type { Database, GroupRecord } from '../storage/database.ts';
 import type { RestoreAs } from '../storage/restore-backup.ts';
 import { joinDeadline } from './join-deadline.ts';
 import { validateDatabase, checkStore, type NodeHostOptions, nodeValidators, openNodeHost } from './open-node-host.ts';
 import { untilHosted } from './until-hosted.ts';
+import { untilReleasedIfUnused } from './when-closed.ts';
 import { checkReachable } from './without-webrtc.ts';
 
 export type { Cause } from '../group/cause.ts';
@@ -48,7 +52,8 @@ export {
 export { hasInvite, inspectInvite, type InviteInfo } from '../identity/invite.ts';
 export type { SnapshotReport, StoreReport } from '../storage/inspection.ts';
 export { LevelDatabase, type LevelOptions } from '../storage/key-value/leveldb.ts';
-export type { RestoreAs };
+export type { ListedGroup, RestoreAs };
+export { whenClosed } from './when-closed.ts';
 export type { NodeHostListener } from './node-host.ts';
 export type { LogFields, Logger } from '../host/logger.ts';
 export type { OpenGroupInfo } from '../host/open-group-list.ts';
@@ -83,6 +88,21 @@ export type NodeRoomOptions<State, Command, Result, Value = unknown> = NodeHostO
   NamedRoomOptions<State, Command, Result, Value> &
   Discovery;
 
+/** Options of `openGroup` in Node. `directory` or `database` is required. */
+export type NodeReopenOptions<State, Command, Result, Value = unknown> = NodeHostOptions &
+  Omit<InviteOptions<State, Command, Result, Value>, 'invite'> & {
+    /** The group to open. Default: the only stored group that uses this machine. */
+    readonly id?: GroupId;
+  };
+
+/** Options of `listGroups` and `forgetGroup` in Node. `directory` or `database` is required. */
+export type NodeStoreOptions = NodeHostOptions & Pick<CallOptions, 'signal'>;
+
+const readStore = callOptions<NodeStoreOptions>({ ...nodeValidators, signal: validateSignal });
+const readReopen = callOptions<NodeReopenOptions<unknown, unknown, unknown>>(
+  { ...nodeValidators, ...groupValidators, id: validateGroupId },
+  'machine',
+);
 const readCreate = callOptions<NodeCreateOptions<unknown, unknown, unknown>>(
   { ...nodeValidators, ...groupValidators, ...callValidators },
   'machine',
@@ -149,7 +169,7 @@ export async function openRoom<State, Command, Result, Value = unknown>(
 }
 
 const joinTimeoutWarning =
-  'flotilla: no member supplied the state within 10 s, so joinGroup resolves with the `initial` state. Pass ' +
+  'flotilla: no member supplied the state within 10 s, so the group opens with the `initial` state. Pass ' +
   '`waiting` to keep waiting, or `immediate` to skip the wait';
 
 /**
@@ -163,14 +183,75 @@ export async function joinGroup<State, Command, Result, Value = unknown>(
   options: NodeJoinOptions<State, Command, Result, Value>,
 ): Promise<Group<State, Command, Result, Value>> {
   const read = checkStore(readJoin(options));
+  return withJoinDeadline((enough) => joinByInvite(read, (action) => useHost(read, action), enough));
+}
+
+/** Runs a call that waits for a group's state, and warns if the deadline has ended the wait. */
+async function withJoinDeadline<State, Command, Result, Value>(
+  open: (
+    enough: (joining: Group<State, Command, Result, Value>) => Promise<void>,
+  ) => Promise<Group<State, Command, Result, Value>>,
+): Promise<Group<State, Command, Result, Value>> {
   const wait = { wasEnough: false };
   const enough = async (joining: Group<State, Command, Result, Value>): Promise<void> => {
     await joinDeadline(joining, (ms) => new Promise((over) => setTimeout(over, ms).unref()));
     wait.wasEnough = true;
   };
-  const group = await joinByInvite(read, (action) => useHost(read, action), enough);
+  const group = await open(enough);
   if (wait.wasEnough) process.emitWarning(joinTimeoutWarning, { code: 'FLOTILLA_NOBODY_THERE' });
   return group;
+}
+
+/**
+ * Reopens a group that is stored in `directory` or `database`, without an invite. If this member has never received
+ * the group's state, the call waits like `joinGroup`.
+ * @throws RaftError NO_SUCH_GROUP, INVALID_ARGUMENT, WRONG_MACHINE, ABORTED, NOT_SUPPORTED, STORAGE_IN_USE,
+ * STORAGE_FAILED, STORAGE_CORRUPT
+ */
+export async function openGroup<State, Command, Result, Value = unknown>(
+  options: NodeReopenOptions<State, Command, Result, Value>,
+): Promise<Group<State, Command, Result, Value>> {
+  const read = requireStore(readReopen(options));
+  const { machine, id, signal } = read;
+  signalingIn(read);
+  const open = (): Promise<Group<State, Command, Result, Value>> =>
+    useHost(read, async (host) => host.open(machine, await storedGroup(host, machine, id), read));
+  const group = await openUnlessAborted(signal, open, 'not-done');
+  return withJoinDeadline((enough) => waitForState(group, read, enough));
+}
+
+/**
+ * Lists the groups that are stored in `directory` or `database`, most recently used first.
+ * @throws RaftError INVALID_ARGUMENT, ABORTED, NOT_SUPPORTED, STORAGE_IN_USE, STORAGE_FAILED, STORAGE_CORRUPT
+ */
+export async function listGroups(options: NodeStoreOptions): Promise<readonly ListedGroup[]> {
+  const read = requireStore(readStore(options));
+  return unlessAborted(read.signal, useStore(read, listStored));
+}
+
+/**
+ * Deletes a closed group from `directory` or `database`. The other members are not notified, so remove a voter from
+ * the group first.
+ * @throws RaftError NO_SUCH_GROUP, INVALID_ARGUMENT if the group is open, and the codes of `listGroups`
+ */
+export async function forgetGroup(id: GroupId, options: NodeStoreOptions): Promise<void> {
+  validateGroupId(id, 'id');
+  const read = requireStore(readStore(options));
+  const forgotten = useStore(read, (host) => host.forget(id));
+  await unlessAborted(read.signal, forgotten, 'unknown');
+}
+
+/** @throws RaftError INVALID_ARGUMENT unless the options name one store, which outlives its groups */
+function requireStore<Options extends NodeHostOptions>(options: Options): Options {
+  if (options.directory !== undefined || options.database !== undefined) return checkStore(options);
+  throw invalid('pass the `directory` or `database` in which the groups are stored');
+}
+
+/** Runs an action that opens no group. Unless others use the directory, it is released before the result settles. */
+function useStore<Result>(options: NodeStoreOptions, action: (host: Host) => Promise<Result>): Promise<Result> {
+  throwIfAborted(options.signal);
+  let used: Host | undefined;
+  return useHost(options, (host) => action((used = host))).finally(() => used && untilReleasedIfUnused(used));
 }
 
 type Store = Pick<NodeHostOptions, 'database' | 'directory'>;

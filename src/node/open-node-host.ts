@@ -17,6 +17,7 @@ import { RaftError } from '../errors.ts';
 import { type Logger, validateLogger } from '../host/logger.ts';
 import type { OpenGroupInfo } from '../host/open-group-list.ts';
 import { makeIdentity } from '../identity/host-keys.ts';
+import { inDatabase } from '../storage/borrowed-database.ts';
 import type { Database } from '../storage/database.ts';
 import { LevelDatabase } from '../storage/key-value/leveldb.ts';
 import { MemoryDatabase } from '../storage/memory.ts';
@@ -36,6 +37,8 @@ import { checkConfiguration } from '../transport/network/open-connections.ts';
 import { type NodeHostListener, openHostWith } from './node-host.ts';
 import type { ProcessHost } from './process-host.ts';
 import { libraryConfiguration } from './node-connection.ts';
+import { OpenSockets } from './open-sockets.ts';
+import { trackRelease } from './when-closed.ts';
 import { loadWebRtc } from './without-webrtc.ts';
 
 /** The storage and network options of a Node host. Set at most one of `directory`, `storage` and `database`. */
@@ -109,23 +112,29 @@ export async function openNodeHost(
   const webRtc = await loadWebRtc();
   const { WebSocket: NodeWebSocket } = await import('ws');
   checkServers(configuration);
+  const sockets = new OpenSockets();
   const open = (url: string, protocols?: string[]): WebSocket =>
-    new NodeWebSocket(url, protocols) as unknown as WebSocket;
+    sockets.add(new NodeWebSocket(url, protocols)) as unknown as WebSocket;
   const health = new WebRtcHealth();
   const now = (): number => performance.now();
   const links =
     webRtc instanceof RaftError
       ? { connect: socketConnect({ open }), ...(transport === undefined && { missingWebRtc: webRtc }) }
       : { connect: socketConnect({ open, webRtc: withServers(watchTurn(webRtc, health, now), iceServers, health) }) };
-  const openOn = async (database: Database, ownListener = listener): Promise<ProcessHost> => {
+  const openOn = async (
+    database: Database,
+    release = async (): Promise<void> => database.flush?.(),
+  ): Promise<ProcessHost> => {
     const unlist = (): void => {
       openHosts.delete(host);
-      ownListener.closed?.();
+      released(Promise.all([inDatabase(release), sockets.end()]));
+      listener.closed?.();
     };
     const deps = { ...links, openWebSocket: open, transport, configuration, health, logger: read.logger };
     // `openHostWith` refuses a second host of a database.
     const asOnlyHost = { ...deps, isOnlyHost: () => Promise.resolve(true) };
-    const host = await openHostWith(database, asOnlyHost, { idle: () => ownListener.idle(), closed: unlist });
+    const host = await openHostWith(database, asOnlyHost, { idle: () => listener.idle(), closed: unlist });
+    const released = trackRelease(host);
     openHosts.add(host);
     return host;
   };
@@ -134,12 +143,13 @@ export async function openNodeHost(
   const path = resolve(directory);
   await closing.get(path);
   const opened = await LevelDatabase.open(path);
-  const closed = (): void => {
-    closing.set(path, opened.close());
-    listener.closed?.();
+  const closeDirectory = (): Promise<void> => {
+    const closed = opened.close();
+    closing.set(path, closed);
+    return closed;
   };
   try {
-    return await openOn(opened, { idle: () => listener.idle(), closed });
+    return await openOn(opened, closeDirectory);
   } catch (error) {
     await opened.close();
     throw error;

@@ -24,12 +24,15 @@ const hosting = { database, iceServers: [], iceTransportPolicy: 'all' };
 const opening = { ...hosting, machine: list, presence: definePresence(), outbox: { maxCommands: 5 }, signal };
 const file = new Blob(['no store']);
 const { groups } = await new Tabs().gather(1);
+const closedHost = await flotilla.openNodeHost();
+closedHost.close();
 
 const calls: Readonly<Record<string, Call>> = {
   createGroup: {
     right: [{ ...opening, signaling, timeoutMs: 100, immediate: true, signal: AbortSignal.abort() }],
     isAsync: true,
   },
+  forgetGroup: { right: [id, { ...hosting, signal }], isAsync: true },
   hasInvite: { right: [invite] },
   importStore: { right: [database, file, 'member', { signal }], isAsync: true },
   inspectInvite: { right: [invite] },
@@ -46,13 +49,16 @@ const calls: Readonly<Record<string, Call>> = {
     ],
     isAsync: true,
   },
+  listGroups: { right: [{ ...hosting, signal }], isAsync: true },
   listOpenGroups: { right: [] },
+  openGroup: { right: [{ ...opening, id, immediate: true, signal: AbortSignal.abort() }], isAsync: true },
   openNodeHost: { right: [hosting, { idle: () => undefined, closed: () => undefined }], isAsync: true },
   openRoom: {
     right: [{ ...opening, signaling, name: 'a room', password: 'secret', id, signal: AbortSignal.abort() }],
     isAsync: true,
   },
   prometheusText: { right: [groups] },
+  whenClosed: { right: [closedHost], isAsync: true },
 };
 
 const ofDatabase: typeof calls = {
