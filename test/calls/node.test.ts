@@ -57,6 +57,7 @@ const calls: Readonly<Record<string, Call>> = {
     right: [{ ...opening, signaling, name: 'a room', password: 'secret', id, signal: AbortSignal.abort() }],
     isAsync: true,
   },
+  personalLinks: { right: [groups[0]] },
   prometheusText: { right: [groups] },
   whenClosed: { right: [closedHost], isAsync: true },
 };
