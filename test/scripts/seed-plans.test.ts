@@ -13,6 +13,7 @@ test('each plan starts at the first seed of its range', () => {
     people: 4_290_000_000,
     adoption: 4_294_000_000,
     releases: 4_294_400_000,
+    'personal-links': 4_294_900_000,
   });
 });
 
