@@ -39,7 +39,7 @@ test('after whenClosed, the directory is unlocked and can be moved', async () =>
   await node.whenClosed(group);
 });
 
-test('whenClosed waits for a host, and ends a socket whose server is silent', async () => {
+test.each(['group', 'host'])('whenClosed of a %s ends a socket whose server is silent', async (kind) => {
   const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
   onTestFinished(() => {
     vi.restoreAllMocks();
@@ -49,16 +49,18 @@ test('whenClosed waits for a host, and ends a socket whose server is silent', as
   server.on('connection', (socket) => socket.pause());
   await once(server, 'listening');
   const emit = vi.spyOn(WebSocket.prototype, 'emit');
-  const { directory } = optionsIn('host');
-  const host = await node.openNodeHost({ directory });
-  await host.create(list, `ws://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const { directory } = optionsIn(kind);
+  const signaling = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const host = kind === 'host' ? await node.openNodeHost({ directory }) : null;
+  await host?.create(list, signaling);
+  const subject = host ?? (await node.createGroup({ machine: list, directory, signaling }));
   const sockets = emit.mock.contexts as WebSocket[];
   const client = await vi.waitUntil(
     () => sockets.find(({ url, readyState }) => Boolean(url) && readyState === WebSocket.OPEN),
     30_000,
   );
-  host.close();
-  await node.whenClosed(host);
+  subject.close();
+  await node.whenClosed(subject);
   expect(client.readyState).toBe(WebSocket.CLOSED);
   await expectUnlocked(directory);
 });
