@@ -39,6 +39,10 @@ export async function bundleServerWorker(
   const released = join(bundle.path, '../released');
   extract('0f70c17e', 'node.br', released);
   writeFileSync(join(released, 'package.json'), JSON.stringify({ type: 'module' }));
-  symlinkSync(fileURLToPath(new URL('../../node_modules', import.meta.url)), join(released, 'node_modules'), 'junction');
+  symlinkSync(
+    fileURLToPath(new URL('../../node_modules', import.meta.url)),
+    join(released, 'node_modules'),
+    'junction',
+  );
   return bundle;
 }
