@@ -21,12 +21,12 @@ import {
   inviteValidators,
   joinByInvite,
   restoreMember,
-  SharedHosts,
   isImmediate,
   signalingIn,
   type UseHost,
   waitForState,
 } from '../host/public-api.ts';
+import { SharedHosts } from '../host/shared-hosts.ts';
 import { type ListedGroup, listStored, storedGroup } from '../host/stored-groups.ts';
 import { enterRoom, type NamedRoomOptions, roomValidators } from '../features/rooms/enter-room.ts';
 import { validateFile, validateAddress, validateRestoreKind } from '../host/opening-options.ts';

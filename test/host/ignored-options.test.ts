@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { ignoredOptions } from '../../src/group/ignored-options.ts';
 import { definePresence } from '../../src/group/presence.ts';
-import { SharedHosts } from '../../src/host/public-api.ts';
+import { SharedHosts } from '../../src/host/shared-hosts.ts';
 import { defineByteMachine } from '../../src/machine/define-byte-machine.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { chat, counter, keyValue, lock, queue } from '../../src/machines/index.ts';
