@@ -111,7 +111,8 @@ export class SharedHosts<Options extends object> {
     const first = this.opened.find(({ options }) => this.#differingOptions(options, given).length === 0);
     if (first?.ready?.isClosed === false && stateOf(first) !== 'active') {
       try {
-        return await this.#run(first, () => false, forget);
+        await this.#run(first, () => false, forget);
+        return;
       } catch (error) {
         if (!(error instanceof RaftError) || error.code !== 'NO_SUCH_GROUP') throw error;
       }

@@ -55,6 +55,24 @@ test('an aborted call passes on no options', async () => {
   expect(isInMemory(await next)).toBe(false);
 });
 
+test.each<TabOptions>([{ member: 'tab' }, { storage: 'memory' }])(
+  '`forgetGroup` finds a group with %o that has just been closed',
+  async (options) => {
+    const group = await create(options);
+    group.close();
+    await forgetGroup(group.id);
+    expect((await listGroups(options)).map(({ id }) => id)).not.toContain(group.id);
+  },
+);
+
+test('`forgetGroup` finds a stored group just after a group in memory has been closed', async () => {
+  const stored = await create();
+  stored.close();
+  (await create(memory)).close();
+  await forgetGroup(stored.id);
+  expect((await listGroups()).map(({ id }) => id)).not.toContain(stored.id);
+});
+
 test('the last group in memory is gone at once', async () => {
   (await create(memory)).close();
   expect(await listGroups({ storage: 'memory' })).toEqual([]);
@@ -135,22 +153,4 @@ describe.each([
   test('a remount with the same options keeps the host', async () => {
     expect((await replaceTrial(({ id }) => openGroup({ ...memory, id }))).state).toEqual(['x']);
   });
-});
-
-test.each<TabOptions>([{ member: 'tab' }, { storage: 'memory' }])(
-  '`forgetGroup` finds a group with %o that has just been closed',
-  async (options) => {
-    const group = await create(options);
-    group.close();
-    await forgetGroup(group.id);
-    expect((await listGroups(options)).map(({ id }) => id)).not.toContain(group.id);
-  },
-);
-
-test('`forgetGroup` finds a stored group just after a group in memory has been closed', async () => {
-  const stored = await create();
-  stored.close();
-  (await create(memory)).close();
-  await forgetGroup(stored.id);
-  expect((await listGroups()).map(({ id }) => id)).not.toContain(stored.id);
 });
