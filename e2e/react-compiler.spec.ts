@@ -88,6 +88,12 @@ const componentsOf = (code: string): string[] =>
 /** What a snippet uses without importing it, by component. */
 const placeholders: Readonly<Record<string, string>> = {
   App: "import { counter as machine } from './options.js';",
+  BookingForm: `
+    import { formDraft } from 'flotilla';
+    import { useEffect } from 'react';
+    import { useForm } from 'react-hook-form';
+    const initial = { note: '' };
+    const edit = () => undefined;`,
   Page: "import { GuestForm, GuestList, machine } from './guests.tsx';",
 };
 
@@ -128,6 +134,7 @@ const modules: Readonly<Record<string, string>> = {
     import { BrowserRouter, Route, Routes, useParams } from 'react-router';
     import { App } from './App.tsx';
     import { Board, NewBoard } from './Board.tsx';
+    import { BookingForm } from './BookingForm.tsx';
     import { CardWarning } from './CardWarning.tsx';
     import { Notes } from './Notes.tsx';
     import { DraftTitle, LiveTitle } from './LiveTitle.tsx';
@@ -159,6 +166,7 @@ const modules: Readonly<Record<string, string>> = {
       if (!group) return null;
       const revoke = () => group.invites.revoke(group.invites.list.find(({ role }) => role === 'editor').id);
       return <GroupProvider group={group}>
+        <section aria-label="Booking"><BookingForm group={group} /></section>
         <ShareWithRoles /><LinkDevice /><button onClick={revoke}>Revoke</button>
       </GroupProvider>;
     }
@@ -188,7 +196,9 @@ test("the guides' React snippets work with React Compiler @long", async ({ clust
   const compiled = new Set<string>();
   const site = await serveStarter(ofSnippets, reactCompiler(compiled));
   try {
-    expect([...compiled], 'the page has every snippet').toEqual(expect.arrayContaining(snippets.flatMap(componentsOf)));
+    const uncompiled = snippets.flatMap(componentsOf).filter((name) => !compiled.has(name));
+    // The compiler skips a component that calls `watch` of React Hook Form. The last step uses that component.
+    expect(uncompiled, 'the page has every snippet').toEqual(['BookingForm']);
     let link = site.url;
     const group = await cluster<3, unknown, unknown, unknown>({
       isolation: 'browser',
@@ -250,6 +260,14 @@ test("the guides' React snippets work with React Compiler @long", async ({ clust
     expect(await shareLink.inputValue()).not.toBe(revoked);
     await button(second, 'Open on my other device').click();
     await expect(second.getByLabel('Link for my other device')).toHaveValue(/#flotilla=/);
+
+    // The draft empties the field only if it has received the text, which must also work after a reset.
+    const note = region(second, 'Booking').getByRole('textbox');
+    for (const text of ['Nets', 'Balls']) {
+      await note.fill(text);
+      await button(second, 'Book').click();
+      await expect(note).toHaveValue('');
+    }
   } finally {
     await site.close();
   }
