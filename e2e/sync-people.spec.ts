@@ -45,7 +45,6 @@ test('an owner copies, shares and downloads her link, and her phone switches to 
   await press(tab, 'Use this browser as Ann');
   await press(tab, 'Switch');
   await expect(tab.locator('h1')).toHaveText(await page.locator('h1').innerText());
-  await press(tab, 'I still have it');
   await expect(tab.getByRole('status')).toHaveText('All changes are saved');
   await phone.close();
 });
