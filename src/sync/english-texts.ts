@@ -45,7 +45,7 @@ function switchQuestion(noun: string, terms: Parameters<AllTexts['switchUser']>[
   const self = ownName || 'the member you are now';
   const endsInvites = `The invite links of this ${noun} stop working, and an owner must share new ones.`;
   const consequence = {
-    nothing: `This is your last device as ${self}. If you switch, ${ownName || 'that member'} leaves the ${noun} for good, and what you have added so far no longer counts as yours.`,
+    nothing: `This is your last device as ${self}. If you switch, ${ownName || 'that member'} leaves the ${noun} permanently, and what you have added so far no longer counts as yours.`,
     link: `This is your last device as ${self}. To switch back, you will need your own personal link. ${endsInvites}`,
     browser: `You stay ${self} on your other devices. ${endsInvites}`,
   }[remains];

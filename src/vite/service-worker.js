@@ -202,7 +202,7 @@ function startDownload({ silenceMs, totalMs }) {
     clearTimeout(timer);
     timer = setTimeout(abort, Math.min(silenceMs, deadline - Date.now()));
   }
-  /** Starts both limits anew, after a pause. */
+  /** Starts both limits again, after a pause. */
   function extend(pauseMs) {
     deadline = Date.now() + pauseMs + totalMs;
     clearTimeout(timer);
