@@ -1,6 +1,6 @@
 /**
  * Adds the browser that has opened a personal link to the link's user. Each round reads the stored record and the table
- * again, and takes one step: it waits, asks, enrols or recovers. Nothing is proposed or stored before she has confirmed.
+ * again, and takes one step: it waits, asks, enrols or recovers. Nothing is proposed or stored before she confirms.
  * The enrolled id is the browser's own, so other tabs and repeated attempts cannot add a second device.
  */
 import { isVoter } from '../../../core/configuration.ts';
