@@ -7,9 +7,9 @@ import type { PageDownload, PageName } from './measure.ts';
 type Figures = Pick<PageDownload, 'requests' | 'kB' | 'rounds'>;
 
 export const documentedPages: Readonly<Record<PageName, Figures>> = {
-  'peer-to-peer': { requests: 5, kB: 255, rounds: 2 },
-  accounts: { requests: 11, kB: 322, rounds: 2 },
+  'peer-to-peer': { requests: 5, kB: 257, rounds: 2 },
+  accounts: { requests: 11, kB: 324, rounds: 2 },
 };
 
 /** `dist/flotilla.js`, after gzip. */
-export const documentedSingleFileKb = 410;
+export const documentedSingleFileKb = 413;
