@@ -1,14 +1,13 @@
 /** Chooses the group for `openInApp`, and builds the links that share it. */
-import { invalid, orInvalid } from '../arguments.ts';
 import { browserRequests } from '../browser-requests.ts';
 import { RaftError } from '../errors.ts';
 import { openUnlessAborted, throwIfAborted, unlessAborted } from '../group/calls.ts';
 import type { WaitingListener } from '../group/status.ts';
-import { decodeInvite, encodeInvite } from '../identity/invite.ts';
+import { encodeInvite } from '../identity/invite.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
 import { SerialQueue } from '../queue.ts';
 import type { GroupRecord } from '../storage/database.ts';
-import { scrollToHeading, withInvite, withoutInvite } from './invite-address.ts';
+import { scrollToHeading } from './invite-address.ts';
 import { beginJoin, completeJoin, hasBegunJoin, isJoinAbandoned } from './join-attempts.ts';
 import {
   captureInvite,
@@ -179,20 +178,4 @@ export async function openAppGroup<Opened extends OpenedGroup>(request: AppReque
   if (id !== null) return openChosen(request, id);
   if (!request.mayCreate) throw noSuchGroup('open an invite link, or pass `create: true`');
   return openUnlessAborted(request.signal, () => createOnce(request), 'unknown');
-}
-
-/**
- * Returns an absolute link that invites others, and leaves the page's address as it is.
- * @param invite `group.invite`, `group.readOnlyInvite`, the result of `group.invites.create`, or a personal link
- * @param address where the link leads, such as `/boards/7` or `#/boards/7`. Default: the current address.
- * @throws RaftError INVALID_INVITE; INVALID_ARGUMENT, also for a relative address outside a page
- */
-export function inviteLink(invite: string, address?: string): string {
-  const fragment = encodeInvite(decodeInvite(invite));
-  const page = typeof location === 'undefined' ? undefined : location.href;
-  const target = address ?? page;
-  if (typeof target !== 'string') throw invalid('`address` must be a string, and is required outside a page');
-  const url = orInvalid(() => withoutInvite(new URL(target, page).href), '`address` is not a URL: ');
-  url.hash = withInvite(url.hash, fragment);
-  return url.href;
 }

@@ -1,46 +1,6 @@
-/** Adds an invite to an address and removes it again, without changing the page's own part of the fragment. */
+/** Reads the invite in the page's address, and scrolls to the heading that the address also names. */
+import { pairs, withoutInvite } from '../identity/invite-link.ts';
 import { hasInvite } from '../identity/invite.ts';
-
-const invitePattern = /\bflotilla=[\w.-]*/;
-
-/** Matches a fragment of `key=value` pairs, and no route or heading. */
-const pairs = /^#[^!/?#=]+=/;
-
-/** Matches an invite and the separators around it, also if a mail program or a redirect has encoded them. */
-const delimitedInvite = /(?:([#?&])|%(?:25)*(?:23|26|3f))?flotilla(?:=|%(?:25)*3d)(?:&#\w+;|[^&#])*(&?)/gi;
-
-/** Returns the `flotilla=...` part of a text. */
-export const inviteField = (text: string): string | undefined => invitePattern.exec(text)?.[0];
-
-/** Returns a fragment with the page's own part of `fragment`, and with `invite` in place of any other. */
-export function withInvite(fragment: string, invite: string): string {
-  const field = invite.slice(1);
-  const hasPairs = pairs.test(fragment);
-  if (invitePattern.test(fragment)) {
-    const replaced = fragment.replace(invitePattern, field);
-    // Links of release 0.5 have `?` after pairs too.
-    return hasPairs ? replaced.replace(`?${field}`, `&${field}`) : replaced;
-  }
-  // A mail program may have encoded the old invite.
-  if (fragment.length <= 1 || hasInvite(fragment)) return invite;
-  if (hasPairs) return `${fragment}&${field}`;
-  // A route can end in a fragment of its own.
-  const [route = '', ...rest] = fragment.slice(1).split('#');
-  return ['', `${route}${route.includes('?') ? '&' : '?'}${field}`, ...rest].join('#');
-}
-
-/** Returns an absolute address without its invites. */
-export function withoutInvite(address: string): URL {
-  const url = new URL(address);
-  const separator = (_: string, before: string | undefined, after: string): string => after && (before ?? after);
-  for (const part of ['hash', 'search', 'pathname'] as const) {
-    if (!hasInvite(url[part])) continue;
-    const rest = url[part].replace(delimitedInvite, separator);
-    // The decoder accepts more distortions than the pattern does.
-    url[part] = hasInvite(rest) ? '' : rest;
-  }
-  return url;
-}
 
 /** Returns the invite in the page's URL, or a text that contains it; null if there is none. */
 export function currentInvite(): string | null {

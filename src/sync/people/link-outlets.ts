@@ -1,5 +1,5 @@
 /** The ways in which a link leaves a page. Each needs a fresh user gesture, so none awaits anything before it. */
-import { inviteLink } from '../../browser/app-group.ts';
+import { inviteLink } from '../../identity/invite-link.ts';
 import type { Clock } from '../../clock.ts';
 import type { LinkOutlets } from '../environment.ts';
 

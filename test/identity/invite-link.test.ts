@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { inviteLink } from '../../src/browser/app-group.ts';
-import { withInvite, withoutInvite } from '../../src/browser/invite-address.ts';
+import { inviteLink, withInvite, withoutInvite } from '../../src/identity/invite-link.ts';
 import { decodeInvite, encodeInvite } from '../../src/identity/invite.ts';
 
 const invite = encodeInvite(decodeInvite(`#flotilla=2.${'G'.repeat(22)}.-.f${'A'.repeat(43)}`));
