@@ -1,5 +1,5 @@
 /** Reads the invite in the page's address, and scrolls to the heading that the address also names. */
-import { pairs, withoutInvite } from '../identity/invite-link.ts';
+import { isPairs, withoutInvite } from '../identity/invite-link.ts';
 import { hasInvite } from '../identity/invite.ts';
 
 /** Returns the invite in the page's URL, or a text that contains it; null if there is none. */
@@ -22,7 +22,7 @@ const headingWaitMs = 5000;
  */
 export function scrollToHeading(): void {
   const { href, hash } = withoutInvite(location.href);
-  if (hash === '' || hash.startsWith('#/') || pairs.test(hash) || isRevisit(window)) return;
+  if (hash === '' || hash.startsWith('#/') || isPairs(hash) || isRevisit(window)) return;
   // Unlike `decodeURIComponent`, this accepts a stray percent sign.
   const name = new URLSearchParams(`name=${hash.slice(1).replace(/[+&]/g, encodeURIComponent)}`).get('name') ?? '';
   const scroll = (): void => {

@@ -4,8 +4,8 @@ import { decodeInvite, encodeInvite, hasInvite } from './invite.ts';
 
 const invitePattern = /\bflotilla=[\w.-]*/;
 
-/** Matches a fragment of `key=value` pairs, and no route or heading. */
-export const pairs: RegExp = /^#[^!/?#=]+=/;
+/** Returns whether a fragment consists of `key=value` pairs, and is no route or heading. */
+export const isPairs = (fragment: string): boolean => /^#[^!/?#=]+=/.test(fragment);
 
 /** Matches an invite and the separators around it, also if a mail program or a redirect has encoded them. */
 const delimitedInvite = /(?:([#?&])|%(?:25)*(?:23|26|3f))?flotilla(?:=|%(?:25)*3d)(?:&#\w+;|[^&#])*(&?)/gi;
@@ -16,7 +16,7 @@ export const inviteField = (text: string): string | undefined => invitePattern.e
 /** Returns a fragment with the page's own part of `fragment`, and with `invite` in place of any other. */
 export function withInvite(fragment: string, invite: string): string {
   const field = invite.slice(1);
-  const hasPairs = pairs.test(fragment);
+  const hasPairs = isPairs(fragment);
   if (invitePattern.test(fragment)) {
     const replaced = fragment.replace(invitePattern, field);
     // Links of release 0.5 have `?` after pairs too.
