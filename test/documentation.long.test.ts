@@ -189,6 +189,7 @@ test('JavaScript, HTML and framework code blocks appear only on the pages that b
     'docs/guides/react.md',
     'docs/guides/rooms.md',
     'docs/guides/routing.md',
+    'docs/guides/three-servers.md', // run by three-servers.real.test.ts
     'docs/guides/vite.md',
     'docs/guides/vue-and-svelte.md',
     'docs/teaching.md',
