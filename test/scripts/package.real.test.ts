@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { build, type BuildOptions } from 'esbuild';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { packagesOf } from '../../scripts/pack/licences.ts';
 import { installPackedPackage } from '../../scripts/shared/packed-package.ts';
 
 const project = mkdtempSync(join(tmpdir(), 'flotilla-package-'));
@@ -27,7 +28,7 @@ function sourcesIn(code: string): string[] {
   );
 }
 
-/** Bundles a module of an application. Returns the code, and the sources of every file that was read for it. */
+/** Bundles a module of an application. Returns the code, the files that were read for it, and their sources. */
 async function bundle(contents: string, options: BuildOptions = {}) {
   const { outputFiles, metafile } = await build({
     ...options,
@@ -40,9 +41,10 @@ async function bundle(contents: string, options: BuildOptions = {}) {
     write: false,
   });
   const all = modules();
-  const sources = Object.keys(metafile.inputs).flatMap((path) => sourcesIn(all.get(join(project, path)) ?? ''));
+  const inputs = Object.keys(metafile.inputs).map((path) => join(project, path));
+  const sources = inputs.flatMap((path) => sourcesIn(all.get(path) ?? ''));
   const imports = Object.values(metafile.inputs).flatMap((input) => input.imports);
-  return { code: outputFiles[0]?.text ?? '', sources, externals: imports.filter(({ external }) => external) };
+  return { code: outputFiles[0]?.text ?? '', inputs, sources, externals: imports.filter(({ external }) => external) };
 }
 
 test.each(['src/node/cli.js', 'signaling-server/cli.js'])(
@@ -112,6 +114,26 @@ test('the package has the licences of the packages that it contains', () => {
   for (const name of ['@msgpack/msgpack', '@noble/ed25519', '@noble/hashes', 'idb', 'send', 'simple-peer']) {
     expect(licences).toMatch(new RegExp(`^${name} \\d`, 'm'));
   }
+});
+
+// Licence tools, such as Vite's `build.license`, see only this file of a package.
+test('LICENSE has the notice of every package that a page or a Worker can contain', async () => {
+  const root = join(project, 'node_modules/flotilla');
+  const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { readonly exports: object };
+  const entries = Object.keys(exports).filter((entry) => !/\/(node|server|vite|testing|playwright|.*css)$/.test(entry));
+  const source = entries.map((entry, i) => `export * as entry${i} from 'flotilla${entry.slice(1)}';`).join('');
+  const { inputs } = await bundle(source, { external: ['node:*', 'ws', 'react', 'vue', 'svelte'] });
+
+  const all = modules();
+  const notices = inputs.flatMap((path) => /^\/\*! Contains (.*)\. See /m.exec(all.get(path) ?? '')?.[1] ?? []);
+  const bundled = notices.flatMap((notice) => notice.split(', ')).map((title) => title.replace(/ .*/, ''));
+  const installed = inputs.filter((path) => !path.startsWith(root));
+  const packages = packagesOf([...bundled.map((name) => resolve('node_modules', name)), ...installed]);
+  expect(packages.map(({ title }) => title).join()).toMatch(/@noble\/ciphers.*idb.*simple-peer/);
+
+  const ours = readFileSync(join(root, 'LICENSE'), 'utf8').replaceAll('\r\n', '\n');
+  const expected = packages.map(({ title, licence }) => `${title.replace(/ \S+/, '')}\n\n${licence}`);
+  expect(expected.filter((notice) => !ours.includes(notice.replaceAll('\r\n', '\n')))).toEqual([]);
 });
 
 test('the package contains the targets of the links in its README and its manual', () => {
