@@ -8,6 +8,7 @@ import {
   readdirSync,
   readFileSync,
   realpathSync,
+  renameSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
@@ -139,6 +140,32 @@ test.each(['README.md', 'readme.md'])("keeps a hosting site's %s, LICENSE and .g
   expect(readFileSync(at('work/README.flotilla.md'), 'utf8')).toContain('npm install');
   expect(readFileSync(at('work/flotilla.gitignore'), 'utf8')).toContain('.dev.vars');
   expect(git('ls-files', '--others', '--exclude-standard')).toContain('vendor/flotilla-1.2.3.tgz');
+});
+
+/** Moves the library to where npm would have installed it from a registry, and creates a project with it. */
+async function createFrom(registry: string): Promise<void> {
+  const record = { version: '1.2.3', resolved: `${registry}flotilla/-/flotilla-1.2.3.tgz` };
+  write('user/package.json', '{}');
+  write('user/node_modules/.package-lock.json', JSON.stringify({ packages: { 'node_modules/flotilla': record } }));
+  renameSync(at('library'), at('user/node_modules/flotilla'));
+  await create('work', { library: at('user/node_modules/flotilla') });
+}
+
+const readCreated = (path: string): string => readFileSync(at(`work/${path}`), 'utf8');
+
+test('depends on its own version if it came from the public registry, and mentions no copy', async () => {
+  write('work/.gitignore');
+  await createFrom('https://registry.npmjs.org/');
+  const texts = ['.yarnrc.yml', 'README.md', 'flotilla.gitignore', 'package.json'];
+  expect(list('work')).toEqual(['.gitignore', ...texts, 'src']);
+  expect(JSON.parse(readCreated('package.json'))).toMatchObject({ dependencies: { flotilla: '1.2.3' } });
+  expect(texts.map(readCreated).join('')).not.toMatch(/vendor|registry/i);
+});
+
+test('keeps a project on the private registry that it came from', async () => {
+  await createFrom('https://packages.test/npm/');
+  expect(readCreated('.npmrc')).toMatch(/^registry=https:\/\/packages\.test\/npm\/$/m);
+  expect(readCreated('.yarnrc.yml')).toMatch(/^nodeLinker: .*^npmRegistryServer: 'https:\/\/packages\.test\/npm\/'$/ms);
 });
 
 test.each(['package.json', 'src/mine.ts', 'README.flotilla.md'])('refuses a repository with %s', async (path) => {

@@ -36,8 +36,9 @@ export function addCreate(program: Command): void {
     .command('create')
     .summary('creates a project from a small template, or from an example')
     .description(
-      'Creates a project from a small template, or from a finished example. The project gets a packed ' +
-        'copy of Flotilla in vendor/, so that it still installs after it is moved or cloned. Needs npm, but no network.',
+      'Creates a project from a small template, or from a finished example. If npm or pnpm has installed ' +
+        'Flotilla from a registry, the project depends on that version. Otherwise it gets a packed copy in vendor/, ' +
+        'so that it still installs after it is moved or cloned. Needs npm, but no network.',
     )
     .argument('<folder>', 'a new or empty folder or repository, which also names the package and the Worker')
     .option('--template <name>', `a small application to make your own: ${templateNames.join(', ')}`)

@@ -3,6 +3,7 @@ import { basename, resolve } from 'node:path';
 import { listExamples, packLibrary } from './library.ts';
 import { projectFrom, projectFromTemplate } from './project-files.ts';
 import { fitBeside, requireUnused, writeProject } from './project-folder.ts';
+import { findRegistryVersion } from './registry-version.ts';
 import { templateNames } from './templates.ts';
 
 /** What a project is copied from. Some names, such as `vue`, exist in both kinds. */
@@ -38,10 +39,11 @@ export async function createProject(init: ProjectInit): Promise<readonly string[
   if (folder.trim() === '') throw new Error('Name a folder for the project, or "." for the current one.');
   const target = resolve(folder);
   requireUnused(target);
-  // The target can be inside the library, so packing comes before writing.
+  const published = await findRegistryVersion(library, signal);
+  // Packing also selects the files of the applications. The target can be inside the library, so it comes first.
   const packed = await packLibrary(library, signal);
   const assemble = source.kind === 'template' ? projectFromTemplate : projectFrom;
-  const project = assemble(packed, source.name, basename(target), { hosted });
+  const project = assemble(packed, source.name, basename(target), { hosted, published });
   // Something may have been written while the library was packed.
   const { files, advice } = fitBeside(requireUnused(target), project.files);
   writeProject(target, files);

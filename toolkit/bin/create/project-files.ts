@@ -1,10 +1,12 @@
 /** Turns a template or an example into a project that works outside this repository, for `createProject`. */
 import { createHash } from 'node:crypto';
 import { isBuiltin } from 'node:module';
+import { type Dependency, dependencyOn } from './dependency.ts';
 import { canBeHosted, withHosting } from './hosting.ts';
 import { type Files, filesIn, type PackedLibrary } from './library.ts';
 import { nextCommands } from './next-commands.ts';
 import { completeReadme, relocate } from './project-readme.ts';
+import type { RegistryVersion } from './registry-version.ts';
 import { templateFiles } from './templates.ts';
 
 interface Manifest {
@@ -48,10 +50,6 @@ test-results/
 *.local
 /data/
 flotilla-data/
-
-# npm installs Flotilla from this file, so commit it even if other rules ignore archives.
-!/vendor/
-!/vendor/*.tgz
 `;
 
 /** Cloudflare's limit for a Worker with preview URLs. npm allows more. */
@@ -98,6 +96,8 @@ const hostingAdvice =
 
 interface ProjectOptions {
   readonly hosted?: boolean;
+  /** The library's version on a registry. Without it, the project gets a packed copy. */
+  readonly published?: RegistryVersion | null;
 }
 
 /** Returns the project for an example. */
@@ -105,34 +105,34 @@ export function projectFrom(
   library: PackedLibrary,
   example: string,
   folderName: string,
-  { hosted = false }: ProjectOptions = {},
+  { hosted = false, published = null }: ProjectOptions = {},
 ): Project {
   const files = hosted ? hostedFilesOf(library, example) : filesIn(library.examples, example);
-  return standalone(library, files, folderName);
+  return standalone(dependencyOn(library, published), files, folderName);
 }
 
 export function projectFromTemplate(
   library: PackedLibrary,
   template: string,
   folderName: string,
-  { hosted = false }: ProjectOptions = {},
+  { hosted = false, published = null }: ProjectOptions = {},
 ): Project {
   const files = templateFiles(library.templates, template);
-  return standalone(library, hosted ? withHosting(files) : files, folderName);
+  return standalone(dependencyOn(library, published), hosted ? withHosting(files) : files, folderName);
 }
 
-/** Names an application after its folder, and gives it its own copy of the library. */
-function standalone(library: PackedLibrary, application: Files, folderName: string): Project {
+/** Names an application after its folder, and makes it depend on the library. */
+function standalone(library: Dependency, application: Files, folderName: string): Project {
   const files = new Map(application);
   const textOf = (path: string): string => files.get(path)?.toString() ?? '';
-  const vendored = `vendor/${library.tarballName}`;
 
   const { name: _exampleName, ...manifest } = JSON.parse(textOf('package.json')) as Manifest;
-  const dependencies = { ...manifest.dependencies, flotilla: `file:${vendored}` };
+  const dependencies = { ...manifest.dependencies, flotilla: library.specifier };
   const name = projectName(folderName, Object.keys({ ...dependencies, ...manifest.devDependencies }));
   files.set('package.json', `${JSON.stringify({ name, ...manifest, dependencies }, null, 2)}\n`);
   if (manifest.allowScripts) files.set('pnpm-workspace.yaml', pnpmSettings(manifest.allowScripts));
   files.set('.yarnrc.yml', yarnSettings);
+  files.set('.gitignore', gitignore);
 
   // Editing the text keeps the layout. The indentation distinguishes the Worker's name from those of its bindings.
   const wrangler = textOf('wrangler.json').replace(/(?<=^ {2}"name": ")[^"]*/m, name);
@@ -143,8 +143,9 @@ function standalone(library: PackedLibrary, application: Files, folderName: stri
   }
   const commands = nextCommands(manifest.scripts ?? {});
   const hasReleases = /\breleases\(/.test(textOf('vite.config.ts') + textOf('vite.config.js'));
-  files.set('README.md', completeReadme(textOf('README.md'), { commands, tarball: vendored, hasReleases }));
-  files.set('.gitignore', gitignore);
-  files.set(vendored, library.tarball);
-  return { files, commands, advice: canBeHosted(files) ? [hostingAdvice] : [] };
+  files.set('README.md', completeReadme(textOf('README.md'), { commands, library: library.section, hasReleases }));
+  for (const [path, content] of library.files) {
+    files.set(path, files.has(path) ? `${textOf(path)}\n${content.toString()}` : content);
+  }
+  return { files, commands, advice: [...library.advice, ...(canBeHosted(files) ? [hostingAdvice] : [])] };
 }

@@ -46,7 +46,8 @@ export function fitBeside(names: readonly string[], project: Files): { files: Fi
   const advice = [`${renameIfTaken('README.md', 'README.flotilla.md')} has the details.`];
   if (renameIfTaken('.gitignore', 'flotilla.gitignore') !== '.gitignore') {
     // GitHub's rules for Node ignore `*.tgz`, and a clone without the tarball does not install.
-    files.set('vendor/.gitignore', '!*.tgz\n');
+    const hasTarball = [...files.keys()].some((path) => path.startsWith('vendor/'));
+    if (hasTarball) files.set('vendor/.gitignore', '!*.tgz\n');
     advice.push(
       'Before you commit, move the lines of flotilla.gitignore into your .gitignore: they keep secrets out of Git.',
     );

@@ -1,7 +1,7 @@
 /** Adapts the Markdown of a template or an example to a project outside this repository, for `project-files.ts`. */
 import { posix } from 'node:path';
 
-/** Points links that leave the example to the installed package, and installs Flotilla from `vendor`. */
+/** Points links that leave the example to the installed package, and installs Flotilla with the other dependencies. */
 export function relocate(markdown: string, path: string): string {
   const installed = posix.relative(posix.dirname(path), 'node_modules/flotilla');
   return markdown
@@ -22,23 +22,14 @@ stored commands with the new code. Before the first deployment,
 
 interface ReadmeFacts {
   readonly commands: readonly string[];
-  /** The path of the packed library in the project. */
-  readonly tarball: string;
+  /** The section on how the project installs and updates Flotilla. */
+  readonly library: string;
   /** Whether the project has the Vite plugin `releases`. */
   readonly hasReleases: boolean;
 }
 
-export function completeReadme(readme: string, { commands, tarball, hasReleases }: ReadmeFacts): string {
+export function completeReadme(readme: string, { commands, library, hasReleases }: ReadmeFacts): string {
   const warning = hasReleases ? [] : [replayWarning];
   const run = readme.includes('npm install') ? [] : ['## Run', ['```sh', ...commands, '```'].join('\n')];
-  const library =
-    `Flotilla is not on npm, so this project installs it from \`${tarball}\`. Commit that file. After\n` +
-    '`npm install`, the [manual](node_modules/flotilla/README.md) is in `node_modules/flotilla`.';
-  const update = [
-    'To update it, run these commands here. `../flotilla` is a clone of Flotilla in which you have run `npm ci`.',
-    ['```sh', 'npm pack ../flotilla --pack-destination vendor', `npm install ./${tarball}`, '```'].join('\n'),
-    'Install the file whose name `npm pack` prints last, and commit it with `package.json` and the lock file. Without the\n' +
-      "file's name, npm keeps the old code if the version is the same. Then read [Upgrading](node_modules/flotilla/docs/upgrading.md).",
-  ];
-  return `${[readme.trimEnd(), ...run, ...warning, '## The copy of Flotilla', library, ...update].join('\n\n')}\n`;
+  return `${[readme.trimEnd(), ...run, ...warning, library].join('\n\n')}\n`;
 }
