@@ -63,6 +63,7 @@ const config: ViteUserConfig = defineConfig({
     outDir: at('dist/demo'),
     emptyOutDir: true,
     target: 'es2022',
+    license: { fileName: 'licenses.txt' },
     rolldownOptions: {
       input: ['index.html', 'live/member.html', ...applications.map((name) => `${name}/index.html`)].map(inDemo),
       // `use client` is for servers that render React.

@@ -13,6 +13,8 @@ async function expectToBuild(project: CreatedProject, manager: Manager): Promise
   await project.run(...manager, 'run', 'build');
   expect(existsSync(join(project.folder, 'dist/index.html'))).toBe(true);
   expect(existsSync(join(project.folder, 'releases'))).toBe(false);
+  const notices = read(project, 'dist/licenses.txt').toString();
+  expect(notices).toMatch(/^## flotilla .*Apache License.*^simple-peer \(MIT\).*^## react /ms);
 }
 
 async function expectToPass(project: CreatedProject, manager: Manager): Promise<void> {

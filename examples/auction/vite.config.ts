@@ -9,4 +9,5 @@ export default {
     sveltekit({ adapter: adapter() }),
     flotilla(options),
   ],
+  build: { license: { fileName: 'licenses.txt' } }, // the notices that you must publish with the bundled packages
 };

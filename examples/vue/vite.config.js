@@ -1,4 +1,7 @@
 import vue from '@vitejs/plugin-vue';
 import { releases } from 'flotilla/vite';
 
-export default { plugins: [releases('films.ts', { export: 'films', strict: true }), vue()] };
+export default {
+  plugins: [releases('films.ts', { export: 'films', strict: true }), vue()],
+  build: { license: { fileName: 'licenses.txt' } }, // the notices that you must publish with the bundled packages
+};

@@ -135,6 +135,14 @@ describe.each(sources)('a project from the $kind $name', ({ kind, name, origin }
     expect(Object.keys(manifest.scripts)).toEqual(expect.arrayContaining(named));
   });
 
+  // These two have no site: one is a server, and the other a Node process.
+  test.skipIf(['edge', 'sqlite'].includes(name))('builds its site with the licence notices', () => {
+    const configurations = paths.filter((path) => path.startsWith('vite.config.'));
+    if (configurations.length === 0)
+      expect(JSON.stringify(manifest.scripts)).toContain("LICENSE', 'public/licenses.txt'");
+    else expect(configurations.map(textOf)).toEqual([expect.stringContaining("license: { fileName: 'licenses.txt' }")]);
+  });
+
   test('has no comment in a shell block', () => {
     const pages = paths.filter((path) => path.endsWith('.md'));
     expect(pages.flatMap((path) => shellComments(textOf(path)))).toEqual([]);

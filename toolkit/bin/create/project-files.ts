@@ -33,6 +33,7 @@ const gitignore = `node_modules/
 /dist/
 /build/
 /public/flotilla.js
+/public/licenses.txt
 .cloudflare/
 .next/
 .svelte-kit/
@@ -82,6 +83,19 @@ const yarnSettings = `# Only for Yarn. A release reads its packages from node_mo
 nodeLinker: node-modules
 `;
 
+const viteConfiguration = `export default {
+  build: { license: { fileName: 'licenses.txt' } }, // the notices that you must publish with the bundled packages
+};
+`;
+
+/** The small examples run in Vite without a configuration, but their sites need the licence notices too. */
+function withViteConfiguration(example: Files): Files {
+  const { devDependencies = {} } = JSON.parse(String(example.get('package.json'))) as Manifest;
+  const isConfigured = example.has('vite.config.ts') || example.has('vite.config.js');
+  if (isConfigured || !('vite' in devDependencies)) return example;
+  return new Map([...example, ['vite.config.js', viteConfiguration]]);
+}
+
 function hostedFilesOf(library: PackedLibrary, example: string): Files {
   const examples = new Set([...library.examples.keys()].map((path) => path.replace(/\/.*/, '')));
   const choices = [...examples].filter((name) => canBeHosted(filesIn(library.examples, name))).sort();
@@ -108,7 +122,7 @@ export function projectFrom(
   { hosted = false, published = null }: ProjectOptions = {},
 ): Project {
   const files = hosted ? hostedFilesOf(library, example) : filesIn(library.examples, example);
-  return standalone(dependencyOn(library, published), files, folderName);
+  return standalone(dependencyOn(library, published), withViteConfiguration(files), folderName);
 }
 
 export function projectFromTemplate(
