@@ -29,7 +29,7 @@ const advice = {
     'positions from `context.random` (Fisher-Yates).',
   id:
     'for an id. Commands that commit together, such as those of a user who was offline, get the same id. Create the ' +
-    'id with `crypto.randomUUID()` before you propose the command, or use `context.index`.',
+    'id with `crypto.randomUUID()` before you submit the command.',
 };
 
 const clockCall = /^(Date\.now|performance\.now|Temporal\.Now\.\w+)$/;
