@@ -77,12 +77,17 @@ export class GroupPersonalLinks extends Opaque implements PersonalLinks {
     if (!mayHaveLink(this.#table(), this.#replica.device)) {
       throw new RaftError('NOT_ALLOWED', 'an account or a server has no personal link: sign in on the other device');
     }
-    const { personalKey, device } = await newPersonalKey(record.group, randomOf(platform), () => {
+    // The search for a key can take seconds. After the deadline, an enrolment would add a link that nobody receives.
+    const checkWanted = (): void => {
       throwIfAborted(call.signal);
       replicas.checkOpen();
-    });
+      if (platform.clock.now() < deadline) return;
+      throw new RaftError('TIMEOUT', 'no personal link was created in time: allow several seconds to generate its key');
+    };
+    const { personalKey, device } = await newPersonalKey(record.group, randomOf(platform), checkWanted);
     // The group may have moved to another address since it was opened.
     const { access, signaling } = (await platform.database.group(record.group)) ?? record;
+    checkWanted();
     let endedInvites = await this.#enrol(device, rest);
     for (const earlier of this.#linksBefore(device)) {
       endedInvites = mergeEnded(endedInvites, await this.#remove(earlier, rest()));
