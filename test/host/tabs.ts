@@ -44,7 +44,7 @@ export { hostId };
 export class Tabs {
   /** The network delay of each frame, in milliseconds. */
   delayMs = 1;
-  /** The real time after which `until` fails, in milliseconds. */
+  /** The real time after which `until` fails, in milliseconds. Waiting for cryptography does not count. */
   waitTimeoutMs = 20_000;
   readonly clock: VirtualClock = new VirtualClock();
   readonly network: TestNetwork = new TestNetwork(this.clock, () => this.delayMs);
@@ -94,11 +94,15 @@ export class Tabs {
    * @param stepMs virtual milliseconds per step
    */
   async until(holds: () => boolean | Promise<boolean>, what: string, stepMs = 5): Promise<void> {
-    const end = performance.now() + this.waitTimeoutMs;
-    while (performance.now() < end) {
+    let leftMs = this.waitTimeoutMs;
+    while (leftMs > 0) {
+      const start = performance.now();
       if (await holds()) return;
+      // The search for a personal link's key can need thousands of calls, and virtual time stands still meanwhile.
+      const isPaused = isCryptoPending();
       this.#advance(stepMs);
       await nextTurn();
+      if (!isPaused) leftMs -= performance.now() - start;
     }
     throw new Error(`${what} did not come to hold`);
   }
