@@ -67,6 +67,13 @@ export function upgradeTooEarly(version: number, why: string): RaftError {
   return new RaftError('UPGRADE_TOO_EARLY', message);
 }
 
+/**
+ * Returns whether a rejection's message is that of `upgradeTooEarly`. A member that learns of the rejection from a
+ * snapshot has only this text, which sessions have stored since release 0.3.0, so it must not change.
+ */
+export const isUpgradeTooEarly = (message: string): boolean =>
+  /^cannot upgrade to machine version \d+ until a majority of the voters runs it: /.test(message);
+
 /** Creates the error for a state that the machine's `migrate` function failed to convert. */
 export function migrationFailed(from: number, to: number, cause: unknown): RaftError {
   const problem = `the state cannot be migrated from version ${from} of the machine to ${to} (${reasonOf(cause)})`;

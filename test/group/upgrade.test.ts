@@ -40,10 +40,13 @@ const together = defineMachine({
 });
 
 /** Creates a version 1 group in which all members except those in `behind` have loaded newer code. */
-async function updated({ behind = [] as readonly string[], keepsCommands = false, code = alone } = {}): Promise<
-  Groups<Words, string, number>
-> {
-  const groups = new Groups<Words, string, number>(older, ['a', 'b', 'c'], {}, keepsCommands);
+async function updated({
+  behind = [] as readonly string[],
+  keepsCommands = false,
+  code = alone,
+  settings = {},
+} = {}): Promise<Groups<Words, string, number>> {
+  const groups = new Groups<Words, string, number>(older, ['a', 'b', 'c'], settings, keepsCommands);
   await groups.value(groups.group('a').propose('old'));
   for (const name of ['a', 'b', 'c'].filter((one) => !behind.includes(one))) {
     groups.close(name);
@@ -177,8 +180,8 @@ describe('one tab with newer code among voters with older code', () => {
   });
 
   /** Member c has an outdated report of the leader, from before b restarted with older code. */
-  async function withOutdatedReport(): Promise<Groups<Words, string, number>> {
-    const groups = await updated({ behind: ['a'], code: together });
+  async function withOutdatedReport(settings = {}): Promise<Groups<Words, string, number>> {
+    const groups = await updated({ behind: ['a'], code: together, settings });
     groups.member(groups.gather().leader).transferLeadership('a' as NodeId);
     groups.clock.until(() => groups.elect() === 'a', 'a to lead');
     groups.clock.pass(1000);
@@ -203,6 +206,22 @@ describe('one tab with newer code among voters with older code', () => {
     const call = groups.group('c').upgrade({ timeoutMs: Infinity });
     groups.clock.pass(5000);
     expect(await hasEnded(call)).toBe(false);
+    await reload(groups, 'b');
+    await groups.value(call);
+    expect(groups.member('c').machineVersion).toBe(2);
+  });
+
+  test('also repeats an upgrade whose refusal it finds only in a snapshot', async () => {
+    const raft = { electionTicks: 20, trailingEntries: 0 };
+    const groups = await withOutdatedReport({ snapshots: { entries: 5, bytes: 1e9 }, raft });
+    const { lastIndex } = groups.member('a').status();
+    const call = groups.group('c').upgrade({ timeoutMs: Infinity });
+    await groups.until(() => groups.member('a').status().lastIndex > lastIndex, 'the leader to append the upgrade');
+    groups.isolate('c');
+    for (let i = 0; i < 20; i++) await groups.value(groups.group('a').propose('more'));
+    groups.heal();
+    await groups.until(() => groups.group('c').state.length === 21, 'c to catch up');
+    expect(groups.group('c').metrics().counters.snapshotsInstalled).toBe(1);
     await reload(groups, 'b');
     await groups.value(call);
     expect(groups.member('c').machineVersion).toBe(2);
