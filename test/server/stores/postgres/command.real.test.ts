@@ -70,7 +70,7 @@ describe.skipIf(!hasPostgres)('flotilla serve on PostgreSQL', () => {
     expect(JSON.parse(listed) as ServerGroupInfo[]).toMatchObject([{ name: 'board', status: 'restored' }]);
     const restored = await ServerProcess.startOn(cluster().url(), ...fresh);
     expect(restored.address.split('#')[1]).toBe(server.address.split('#')[1]);
-  });
+  }, 240_000);
 
   test('moves a directory, so that only one of the two can start wherever the move is interrupted', async () => {
     const url = cluster().url();
