@@ -3,6 +3,7 @@ import type { HostingContext } from '../../../src/server/edge/hosting/hosting-ru
 import type { ObjectNamespace } from '../../../src/server/edge/workers-runtime.ts';
 
 const url = 'https://storage.invalid/';
+const logUrl = `${url}log`;
 
 /** A key, and the bytes of its value. */
 export type ExposedRow = readonly [key: string, value: readonly number[]];
@@ -22,13 +23,18 @@ function rowsOf({ kv, sql }: HostingContext['storage']): ExposedRow[] {
   return rows;
 }
 
+function logBytesOf({ kv }: HostingContext['storage']): number {
+  const pairs = kv.list({ start: 'entries!', end: 'entries"', reverse: undefined, limit: undefined });
+  return [...pairs].reduce((sum, [, value]) => sum + value.byteLength, 0);
+}
+
 interface DurableObject {
   fetch(request: Request): Promise<Response>;
 }
 
 type ObjectClass<Env> = new (context: HostingContext, env: Env) => DurableObject;
 
-/** Returns a subclass that also answers `readStorage`. */
+/** Returns a subclass that also answers `readStorage` and `readLogBytes`. */
 export const withExposedStorage = <Env>(Base: ObjectClass<Env>): ObjectClass<Env> =>
   class extends Base {
     readonly #storage: HostingContext['storage'];
@@ -39,9 +45,14 @@ export const withExposedStorage = <Env>(Base: ObjectClass<Env>): ObjectClass<Env
     }
 
     override fetch(request: Request): Promise<Response> {
+      if (request.url === logUrl) return Promise.resolve(Response.json(logBytesOf(this.#storage)));
       return request.url === url ? Promise.resolve(Response.json(rowsOf(this.#storage))) : super.fetch(request);
     }
   };
 
 export const readStorage = (objects: ObjectNamespace, name: string): Promise<Response> =>
   objects.get(objects.idFromName(name)).fetch(new Request(url));
+
+/** Responds with the size of the log entries of all groups in the object. */
+export const readLogBytes = (objects: ObjectNamespace, name: string): Promise<Response> =>
+  objects.get(objects.idFromName(name)).fetch(new Request(logUrl));

@@ -69,6 +69,9 @@ test('K13 a shared limit exempts the sessions of the other groups, loaded or not
       .poll(() => other.propose('').then(() => other.time() > end), { ...patiently, interval: 500 })
       .toBe(true);
   };
+  // A group that closes before its page has uploaded a snapshot counts with its whole log, which exceeds the limit.
+  const logBytes = (): Promise<number> => other.propose('').then(() => workerd.act('log-bytes'));
+  await expect.poll(logBytes, { ...patiently, interval: 500 }).toSatisfy((bytes: number) => bytes > 0 && bytes < 4.5e6);
   await writeFor(15);
   visited.close();
   await writeFor(25);
