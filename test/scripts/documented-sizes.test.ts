@@ -12,10 +12,15 @@ function numbersIn(file: string, row: RegExp): number[][] {
 }
 
 test('the README states the checked download sizes', () => {
-  expect(numbersIn('README.md', /^\| Download.*/gm)).toEqual([
+  expect(numbersIn('README.md', /^\| Download[^|]*\|[^|]*/gm)).toEqual([
     ...pages.map(({ kB }) => [kB]),
     [documentedSingleFileKb],
   ]);
+});
+
+test('the README compares each download with the size of Yjs in docs/performance.md', () => {
+  const [yjs] = numbersIn('docs/performance.md', /(?<=^\| Yjs [^|]*\| )\d+ kB/gm);
+  expect(numbersIn('README.md', /(?<=^\| Download[^|]*\|[^|]*\| )\d+ kB with Yjs/gm)).toEqual([yjs, yjs, yjs]);
 });
 
 test('docs/performance.md states the checked download sizes', () => {
