@@ -7,6 +7,7 @@ import { delimiter, dirname, join } from 'node:path';
 import type { Browser, Locator, Page } from 'playwright/test';
 import { freePort } from '../scripts/shared/free-port.ts';
 import { at } from '../scripts/shared/pages.ts';
+import { files, guide } from '../test/full-stack-guide.ts';
 import { edgeTools } from '../test/server/edge/runtime.ts';
 import { expect, test } from './fixtures.ts';
 
@@ -21,9 +22,6 @@ let origin = '';
 /** The smallest raise in the project's rules. */
 let increment = 10;
 
-const guide = readFileSync(at('docs/full-stack.md'), 'utf8');
-const blocks = guide.matchAll(/^`(\S+)`\n\n```\w+\n(.*?)^```$/gms);
-const files = new Map([...blocks].map(([, name = '', code = '']) => [name, code]));
 const quickly = ['--silent', '--prefer-offline', '--no-audit', '--no-fund'];
 
 const npm = (...args: readonly string[]): string =>
@@ -63,10 +61,7 @@ test.beforeAll(async () => {
 test.afterEach(({ browser }) => Promise.all(browser.contexts().map((context) => context.close())));
 test.afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test('the page has the files of the example and the commands of these tests, and its types are right @long', () => {
-  const cwd = at('examples/auction');
-  const names = execFileSync('git', ['ls-files', ':!README.md'], { cwd, encoding: 'utf8' }).trim().split('\n');
-  expect(files).toEqual(new Map(names.map((name) => [name, readFileSync(join(cwd, name), 'utf8')])));
+test('the page has the commands of these tests, and its types are right @long', () => {
   for (const command of ['install flotilla', 'run dev', 'run build', 'start', 'run edge'])
     expect(guide).toContain(`npm ${command}\n`);
   npm('install', ...quickly, '--no-save', 'svelte-check@4', '@types/node@20');
