@@ -1,6 +1,7 @@
 /**
  * Records a document's trace events and applied commands for the test hook. It sends them to the fixture about once a
- * second, because a page that is killed, hangs or navigates cannot be asked for them afterwards.
+ * second, because a page that is killed, hangs or navigates cannot be asked for them afterwards. A won election is sent
+ * at once: tests often wait for a leader, and then break it.
  */
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import type { Index } from '../../../src/core/types.ts';
@@ -48,7 +49,7 @@ export class Recorder {
     const at = this.#now();
     this.#events.push({ at, event });
     if (this.#events.length > maxTraceEvents) this.#forgotten += this.#events.splice(0, maxTraceEvents / 2).length;
-    if (at - this.#sentAt < sendingIntervalMs) return;
+    if (at - this.#sentAt < sendingIntervalMs && event.name !== 'BecomeLeader') return;
     this.#sentAt = at;
     // The member is in the middle of a step.
     queueMicrotask(() => this.send());
