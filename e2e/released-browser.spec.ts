@@ -84,8 +84,10 @@ for (const kind of ['anonymous', 'accounts'] as const) {
     });
     const quotes = () =>
       page.evaluate(() => sync.getSnapshot().notices.flatMap(({ kind, quote }) => (quote ? `${kind}: ${quote}` : [])));
-    await expect.poll(quotes).toEqual(['refused: Refused', 'waiting: Waiting']);
+    // A draft has a notice until the page shows its field.
+    await expect.poll(quotes).toEqual(['refused: Refused', 'waiting: Waiting', 'draft: Draft']);
     await expect.poll(() => page.evaluate(() => sync.draft('text').getSnapshot())).toBe('Draft');
+    await expect.poll(quotes).toEqual(['refused: Refused', 'waiting: Waiting']);
 
     server.attach(site.http);
     const saved = ['Early text of Cy', 'Early text of Ann', 'After', 'Queued'];
