@@ -33,6 +33,9 @@ test.describe('tabs without a signaling server', () => {
       for (const member of members) await expect.poll(() => member.state()).toEqual(committed);
     };
     const except = (one: ListMember): ListMember[] => members.filter((member) => member !== one);
+    // A tab that was away is a learner at first, and two voters cannot replace a failed leader.
+    const allVote = () =>
+      group.until('all vote', ({ member }) => member.members.filter(({ kind }) => kind === 'voter').length === 3);
 
     await test.step('they are linked over BroadcastChannels alone', async () => {
       for (const member of members) await commit(member, member.name);
@@ -44,6 +47,7 @@ test.describe('tabs without a signaling server', () => {
     });
 
     await test.step('a frozen tab is disconnected, and connected again', async () => {
+      await allVote();
       const [frozen, ...others] = members;
       const host = frozen.host ?? '';
       const wake = await stop(frozen);
@@ -60,6 +64,7 @@ test.describe('tabs without a signaling server', () => {
     });
 
     await test.step('the leader is closed, and comes back', async () => {
+      await allVote();
       const leader = await group.untilLeader();
       const id = leader.group?.memberId;
       await leader.close();
@@ -73,6 +78,7 @@ test.describe('tabs without a signaling server', () => {
     });
 
     await test.step('a crashed tab is noticed by its lock', async () => {
+      await allVote();
       const leader = await group.untilLeader();
       const host = leader.host ?? '';
       await leader.crash();
