@@ -1,14 +1,16 @@
 import { expect, test } from 'vitest';
 import type { TraceEvent } from '../../../src/core/trace.ts';
+import type { NodeId } from '../../../src/core/types.ts';
 import { Recorder } from '../../../toolkit/playwright/pages/recorder.ts';
 
+const node = 'a' as NodeId;
 const event = (name: 'BecomeFollower' | 'BecomeCandidate' | 'BecomeLeader'): TraceEvent => ({
   name,
-  node: 'a',
+  node,
   role: 'follower',
   state: { term: 1, vote: null, commit: 0 },
   last: 0,
-  conf: [['a'], []],
+  conf: [[node], []],
   learners: [],
   leader: null,
   timer: null,
