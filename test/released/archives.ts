@@ -15,6 +15,7 @@ export const releases = [
   'f9bebdbc',
   '0f70c17e',
   '03f91977',
+  'fbf8df9a',
 ] as const;
 export type Release = (typeof releases)[number];
 

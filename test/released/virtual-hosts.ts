@@ -1,4 +1,4 @@
-/** Opens hosts of 0.4.0 to 1.0.0-rc.1 and of today's code on `Tabs`, for mixed groups in virtual time. */
+/** Opens hosts of 0.4.0 to 1.0.0-rc.2 and of today's code on `Tabs`, for mixed groups in virtual time. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { features } from '../../src/features/index.ts';
@@ -12,7 +12,15 @@ import { hostId, keys, type Tabs } from '../host/tabs.ts';
 import { releases } from './archives.ts';
 import { unpackModules } from './released-package.ts';
 
-type VirtualRelease = 'e52f9690' | 'b5a8a54a' | '29316d1d' | 'fece9267' | 'f9bebdbc' | '0f70c17e' | '03f91977';
+type VirtualRelease =
+  | 'e52f9690'
+  | 'b5a8a54a'
+  | '29316d1d'
+  | 'fece9267'
+  | 'f9bebdbc'
+  | '0f70c17e'
+  | '03f91977'
+  | 'fbf8df9a';
 
 interface Build {
   readonly Host: typeof Host;
@@ -42,6 +50,7 @@ export const builds: Readonly<Record<'today' | VirtualRelease, Build>> = {
   f9bebdbc: await load('f9bebdbc', 10, ['base-cbhTifWl', 'features-BzWM5B4S']),
   '0f70c17e': await load('0f70c17e', 11, ['base', 'features']),
   '03f91977': await load('03f91977', 11, ['bindings', 'base', 'features']),
+  fbf8df9a: await load('fbf8df9a', 12, ['bindings', 'base', 'features']),
 };
 
 /** Opens the host of tab `number`. Its links and its database run today's code. */
