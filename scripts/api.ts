@@ -1,45 +1,51 @@
 /**
  * `npm run api` writes the public API (types and command lines) to docs/api.txt, so that API changes show in a diff.
- * `npm run check:api` fails if that file is out of date. Both fail on a breaking change from a release in
- * `test/released`.
+ * `npm run check:api` fails if that file is out of date. Both fail on a breaking change from the previous release,
+ * unless the changelog lists it.
  */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
 import { findBreaks } from './api/breaks.ts';
 import { currentDeclarations, type Declarations, programOf } from './api/declarations.ts';
 import { writeReport } from './api/report.ts';
+import { unlistedBreaks } from './api/unlisted-breaks.ts';
 import { commandLine, flagOption, textOption } from './shared/command-line.ts';
 
 const help = `Usage: npm run api [-- options]
 
-Writes docs/api.txt, and compares it with each release in test/released.
+Writes docs/api.txt, and compares it with the previous release.
 
   --check           only compare; fail if docs/api.txt is out of date
-  --release <name>  keep what users can call now as test/released/<name>/api.br`;
+  --release <name>  make the current API that of the previous release, as test/released/<name>/api.br`;
 
 const { check, release } = commandLine(help, { check: flagOption, release: textOption(null) });
 
 const page = 'docs/api.txt';
 const released = 'test/released';
 const archiveOf = (name: string): string => `${released}/${name}/api.br`;
-/** The releases before 0.8.0, to whose results later releases have added members. */
-const extendedReleases = new Set(['9e36701', '3c4d2b2', 'c185246a', 'e52f9690', 'b5a8a54a', '29316d1d', 'fece9267']);
+const findArchives = (): string[] => readdirSync(released).map(archiveOf).filter(existsSync);
 
 const today = await currentDeclarations();
-if (release !== null)
+if (release !== null) {
+  const earlier = findArchives().filter((archive) => archive !== archiveOf(release));
   writeFileSync(archiveOf(release), brotliCompressSync(JSON.stringify({ ...today, name: release })));
+  for (const archive of earlier) rmSync(archive);
+}
 
-const releases = readdirSync(released, { withFileTypes: true })
-  .filter((entry) => entry.isDirectory())
-  .map(({ name }) => JSON.parse(brotliDecompressSync(readFileSync(archiveOf(name))).toString()) as Declarations);
-const program = programOf([today, ...releases]);
+const [archive, ...others] = findArchives();
+if (archive === undefined || others.length > 0) throw new Error(`Exactly one folder of ${released} must have api.br`);
+const previous = JSON.parse(brotliDecompressSync(readFileSync(archive)).toString()) as Declarations;
+const program = programOf([today, previous]);
 const report = writeReport(program, today);
 
-for (const before of releases) {
-  const breaks = findBreaks(program, before, today, { freezesResults: !extendedReleases.has(before.name) });
-  if (breaks.length === 0) continue;
+const breaks = findBreaks(program, previous, today);
+const unlisted = unlistedBreaks(breaks, readFileSync('CHANGELOG.md', 'utf8'), previous.name);
+if (unlisted.length > 0) {
   process.exitCode = 1;
-  console.error(`Programs written against ${before.name} miss:\n  ${breaks.join('\n  ')}`);
+  console.error(`These changes break programs of ${previous.name}. Undo each, or name it under "### Breaking changes"`);
+  console.error('in the newest entry of CHANGELOG.md, and add its step to docs/upgrading.md:');
+  for (const { names, text } of unlisted)
+    console.error(`  ${text} (write ${names.map((name) => `\`${name}\``).join(' and ')})`);
 }
 if (!check) {
   writeFileSync(page, report);

@@ -18,33 +18,21 @@ const isWritable = ({ declarations = [] }: ts.Symbol): boolean =>
         (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Readonly) === 0),
   );
 
-/** Types that may gain members although users receive them. The guide says to show unknown kinds of notices. */
-const noticeTypes: ReadonlySet<string> = new Set(['SyncNotice', 'NoticeAction', 'NoticeChoice']);
-
-/** Types that users write, implement or store, and only get back. They may gain optional keys. */
-const inputTypes = /Options$|^(SnapshotPolicy|SyncTexts|Database|GroupRecord|KeyValueStore|RecordTables|Storage)$/;
-
-/** Returns the name of the interface or type alias whose declaration contains a property. */
-function declaringTypeOf({ declarations }: ts.Symbol): string {
-  const isNamedType = (node: ts.Node) => ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node);
-  return ts.findAncestor(declarations?.[0], isNamedType)?.name.text ?? '';
+export interface Break {
+  /** What has changed: an entry point, a command line, an export or `Type.member`, and a string that it has lost. */
+  readonly names: readonly string[];
+  readonly text: string;
 }
 
-interface Strictness {
-  /**
-   * Whether additions to results count too. A required member breaks a test's stub, a kind in a union breaks an
-   * exhaustive `switch`, and even an optional key breaks a comparison.
-   */
-  readonly freezesResults?: boolean;
+/** A problem starts with its place, such as `open(options).name`. Its name is that place without calls and indexes. */
+function namesIn(problem: string): readonly string[] {
+  const place = problem.replace(/:? .*/s, '').replaceAll(/\(.*?\)|\[\]/g, '');
+  const lostString = /: "(.*)" is gone$/.exec(problem)?.[1];
+  return lostString === undefined ? [place] : [place, lostString];
 }
 
 /** @param program a TypeScript program that contains both the released and the current declarations */
-export function findBreaks(
-  program: ts.Program,
-  before: Declarations,
-  now: Declarations,
-  { freezesResults = false }: Strictness = {},
-): string[] {
+export function findBreaks(program: ts.Program, before: Declarations, now: Declarations): Break[] {
   const checker = program.getTypeChecker();
   const ours = [placeOf(before), placeOf(now)];
 
@@ -172,10 +160,7 @@ export function findBreaks(
     const isNamed = (type: ts.Type): boolean => type.isStringLiteral() || isObject(type);
     const isReturned = direction === 'returned';
     const gone = before.filter((old) => (!isReturned || isNamed(old)) && !today.some((other) => fits(old, other)));
-    // A changed object variant is in `gone`, which names the change.
-    const isChanged = (other: ts.Type): boolean => isObject(other) && gone.some((old) => mayFit(old, other));
-    const isNew = (other: ts.Type): boolean => !before.some((old) => fits(old, other)) && !isChanged(other);
-    const added = today.filter((other) => isReturned && (freezesResults || !isNamed(other)) && isNew(other));
+    const added = today.filter((other) => isReturned && !isNamed(other) && !before.some((old) => fits(old, other)));
     return [
       ...gone.flatMap((old) => {
         const heirs = isObject(old) ? today.filter((other) => mayFit(old, other)) : [];
@@ -203,37 +188,6 @@ export function findBreaks(
     return !isAbstract && method.parent.members.some(({ name }) => name !== undefined && ts.isPrivateIdentifier(name));
   }
 
-  /** Returns the path of each key, at any depth, that the result of a type's method `status` can have. */
-  function statusKeysOf(owner: ts.Type): readonly string[] {
-    const keysOf = (union: ts.Type, path: string, parents: readonly ts.Type[]): readonly string[] =>
-      membersOf(union).flatMap((type) => {
-        if (parents.includes(type) || type.isClass()) return [];
-        const below = (child: ts.Type, name: string): readonly string[] => keysOf(child, name, [...parents, type]);
-        const items = checker.getIndexInfosOfType(type).flatMap((info) => below(info.type, `${path}[]`));
-        const properties = type.getProperties().filter(isPublic);
-        const keys = properties.flatMap((property) => {
-          const name = `${path}.${property.name}`;
-          return [name, ...below(checker.getTypeOfSymbol(property), name)];
-        });
-        return [...items, ...keys];
-      });
-    const method = owner.getProperty('status');
-    const calls = method === undefined ? [] : checker.getTypeOfSymbol(method).getCallSignatures();
-    return calls.flatMap((call) =>
-      keysOf(checker.getAwaitedType(call.getReturnType()) ?? call.getReturnType(), 'status()', []),
-    );
-  }
-
-  /** Returns the optional keys that a result has gained. Tests do not compare instances of classes key by key. */
-  function newOptionalKeys(old: ts.Type, today: ts.Type): readonly ts.Symbol[] {
-    if (((symbolOf(today)?.flags ?? 0) & ts.SymbolFlags.Class) !== 0) return [];
-    return today.getProperties().filter((property) => {
-      if (!isPublic(property) || !isOptional(property) || propertyOf(old, property) !== undefined) return false;
-      const owner = declaringTypeOf(property);
-      return !noticeTypes.has(owner) && !inputTypes.test(owner);
-    });
-  }
-
   function compareObjects(old: ts.Type, today: ts.Type, direction: Direction, where: string): readonly string[] {
     if (direction === 'taken' && isMadeByUs(old) && isMadeByUs(today)) return [];
     const problems: string[] = [];
@@ -251,20 +205,11 @@ export function findBreaks(
       }
     }
     const required = today.getProperties().filter((property) => isPublic(property) && !isOptional(property));
-    const isStubbed = freezesResults && !isMadeByUs(old);
     // Programs create errors with the constructor, which fills in new fields.
-    const isWritten =
-      (direction === 'taken' || isStubbed) && !(today.isClass() && today.getProperty('stack') !== undefined);
+    const isWritten = direction === 'taken' && !(today.isClass() && today.getProperty('stack') !== undefined);
     for (const property of isWritten ? required : []) {
-      const isExempt = direction === 'returned' && noticeTypes.has(declaringTypeOf(property));
-      if (propertyOf(old, property) === undefined && !isInherited(property) && !isExempt)
+      if (propertyOf(old, property) === undefined && !isInherited(property))
         problems.push(`${where}.${property.name} is new and required`);
-    }
-    if (freezesResults && direction === 'returned')
-      problems.push(...newOptionalKeys(old, today).map(({ name }) => `${where}.${name} is a new key`));
-    const statusKeys = freezesResults ? statusKeysOf(old) : [];
-    for (const key of statusKeys.length > 0 ? statusKeysOf(today) : []) {
-      if (!statusKeys.includes(key)) problems.push(`${where}.${key} is a new key`);
     }
     for (const kind of [ts.SignatureKind.Call, ts.SignatureKind.Construct]) {
       const signatures = checker.getSignaturesOfType(today, kind);
@@ -316,7 +261,7 @@ export function findBreaks(
     return !isPrivate && !(name !== undefined && ts.isPrivateIdentifier(name));
   }
 
-  const gone = before.commands.filter((line) => !now.commands.includes(line)).map((line) => `${line} is gone`);
+  const gone = before.commands.filter((line) => !now.commands.includes(line));
   /** Each problem, with the first entry point that has it. */
   const breaks = new Map<string, string>();
   const add = (entry: string, problems: readonly string[]): void => {
@@ -324,6 +269,10 @@ export function findBreaks(
   };
   const types: (readonly [string, ts.Symbol, ts.Symbol])[] = [];
   for (const [entry, path] of Object.entries(before.entries)) {
+    if (now.entries[entry] === undefined) {
+      gone.push(entry);
+      continue;
+    }
     const today = exportsOf(program, placeOf(now, now.entries[entry]));
     for (const [name, { symbol, isValue }] of exportsOf(program, placeOf(before, path))) {
       const other = today.get(name);
@@ -342,5 +291,8 @@ export function findBreaks(
     const today = checker.getDeclaredTypeOfSymbol(other);
     for (const use of uses.get(symbol) ?? (['returned'] as const)) add(entry, compare(old, today, use, symbol.name));
   }
-  return [...gone, ...[...breaks].map(([problem, entry]) => `${entry}: ${problem}`)];
+  return [
+    ...gone.map((name) => ({ names: [name], text: `${name} is gone` })),
+    ...[...breaks].map(([problem, entry]) => ({ names: namesIn(problem), text: `${entry}: ${problem}` })),
+  ];
 }

@@ -1,6 +1,6 @@
 /**
- * Extracts the public API: the types of each entry point of both packages, and their command lines. A copy is stored
- * for each release in `test/released`, so that the compiler can compare a release with the current code.
+ * Extracts the public API: the types of each entry point of both packages, and their command lines. `test/released` has
+ * a copy for the previous release, so that the compiler can compare it with the current code.
  */
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';

@@ -1,6 +1,7 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { findBreaks } from '../../scripts/api/breaks.ts';
 import { type Declarations, programOf } from '../../scripts/api/declarations.ts';
+import { unlistedBreaks } from '../../scripts/api/unlisted-breaks.ts';
 
 const options = 'export interface Options { readonly timeoutMs?: number }';
 const open = 'export declare function open(options: Options): void;';
@@ -75,6 +76,7 @@ const cases: readonly (readonly [change: string, before: string, now: string, mi
     'export declare class Run { get end(): number }',
     ['flotilla: Run.end is read-only now'],
   ],
+  ['a result has a new key', events, events.replace('id: string', 'id: string; at: number'), []],
   ['an event is new', events, events.replace('| {', "| { kind: 'stay' } | {"), []],
   ['a field of an event is removed', events, events.replace('id: string', ''), ['flotilla: next().id is gone']],
   [
@@ -141,7 +143,7 @@ test.each(cases.map(([change, , , missed], at) => ({ change, missed, at })))(
   'reports exactly the breaking changes, if any, when $change',
   ({ missed, at }) => {
     const [before, now] = pairs[at] ?? [];
-    expect(before && now && findBreaks(program, before, now)).toEqual(missed);
+    expect(before && now && findBreaks(program, before, now).map(({ text }) => text)).toEqual(missed);
   },
 );
 
@@ -149,5 +151,50 @@ test('reports a removed command-line option as a breaking change', () => {
   const [both] = pairs[0] ?? [];
   const commands = ['flotilla inspect', 'flotilla inspect --json'];
   const missed = both && findBreaks(program, { ...both, commands }, { ...both, commands: commands.slice(0, 1) });
-  expect(missed).toEqual(['flotilla inspect --json is gone']);
+  expect(missed).toEqual([{ names: ['flotilla inspect --json'], text: 'flotilla inspect --json is gone' }]);
+});
+
+test('reports a removed entry point as one breaking change', () => {
+  const [both] = pairs[0] ?? [];
+  const missed = both && findBreaks(program, both, { ...both, entries: {} });
+  expect(missed).toEqual([{ names: ['flotilla'], text: 'flotilla is gone' }]);
+});
+
+describe('the changelog', () => {
+  const changelog = (newest: string, released = ''): string =>
+    `# Changelog\n\n## 1.1.0 - Unreleased\n\n${newest}\n\n## 1.0.0 - 2027-01-01\n\nCommit \`abc12345f\`.\n\n${released}\n`;
+  const listing = (...names: readonly string[]): string =>
+    `### Breaking changes\n\n${names.map((name) => `- \`${name}\` has changed.\n`).join('')}`;
+
+  function unlisted(change: string, text: string): readonly string[] {
+    const [before, now] = pairs[cases.findIndex(([title]) => title === change)] ?? [];
+    if (before === undefined || now === undefined) throw new Error(`No case is called "${change}"`);
+    return unlistedBreaks(findBreaks(program, before, now), text, 'abc12345').map((each) => each.text);
+  }
+
+  test.each([
+    ['an export is removed', ['open']],
+    ['an option is renamed', ['Options.timeoutMs']],
+    ['a parameter is new and required', ['open']],
+    ['a listener loses a parameter', ['on']],
+    ['a field of an event is removed', ['next.id']],
+    ['an error code is removed', ['Code', 'BUSY']],
+  ])('must have each name when %s', (change, names) => {
+    expect(unlisted(change, changelog(listing(...names)))).toEqual([]);
+    for (const omitted of names)
+      expect(unlisted(change, changelog(listing(...names.filter((name) => name !== omitted))))).toHaveLength(1);
+  });
+
+  test.each([
+    ['only the type', changelog(listing('Options'))],
+    ['another member', changelog(listing('Options.timeout', 'Options.timeoutMsMax', 'Others.timeoutMs'))],
+    ['it under another heading', changelog(`${listing('open')}\n### Fixed\n\n- \`Options.timeoutMs\` is honoured.`)],
+    ['it for the previous release', changelog(listing('open'), listing('Options.timeoutMs'))],
+  ])('does not list a break by naming %s', (_, text) => {
+    expect(unlisted('an option is renamed', text)).toEqual(['flotilla: Options.timeoutMs is gone']);
+  });
+
+  test('must name the commit of the previous release, where the search ends', () => {
+    expect(() => unlistedBreaks([], changelog(''), 'def67890')).toThrow('def67890');
+  });
 });
