@@ -47,7 +47,7 @@ export async function addKeyToFile(path: string, key: string): Promise<KeyOutcom
   const file = existsSync(path) ? readTextFile('--file', path) : { text: '', bytes: Buffer.alloc(0) };
   const assignments = keyAssignments(file.text);
   const existing = assignments.findLast(({ value }) => value !== '');
-  if (encodingOf(file.bytes) !== 'utf-8' || file.bytes.includes(0)) {
+  if (encodingOf(() => [file.bytes]) !== 'utf-8' || file.bytes.includes(0)) {
     const problem = 'it contains UTF-16 or binary data, which a Worker cannot read: save it as UTF-8';
     // Releases before 0.5.0 appended a key in UTF-8 to such a file.
     const hasAppendedKey = keyAssignments(file.bytes.toString()).some(({ value }) => value !== '');

@@ -16,7 +16,7 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-function saved(name: string, content: string): string {
+function saved(name: string, content: string | Uint8Array): string {
   writeFileSync(join(folder, name), content);
   return name;
 }
@@ -106,6 +106,11 @@ test('--voters turns a missed majority from a note into a violation', () => {
     violations: [{ rule: 'election-majority' }],
   });
   expect(check('--voters', 'a,,b', file).status).toBe(2);
+});
+
+test.each(['utf8', 'utf16le', 'latin1'] as const)('reads accented names that follow 100 kB of %s', (encoding) => {
+  const text = `${' \n'.repeat(50_000)}${linesOf(leads('é'), leads('è', 2))}`;
+  expect(checkAsJson(saved('encoded.jsonl', Buffer.from(text, encoding))).processes).toEqual(['é', 'è']);
 });
 
 test('expands patterns, but not in a name that exists', () => {

@@ -1,8 +1,8 @@
 /** Finds and opens the files that the arguments of `flotilla check` name. Windows shells do not expand patterns. */
 import { closeSync, type Dirent, existsSync, openSync, readdirSync, readSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { decodeChunks, encodingOf } from '../../signaling-server/operations/text-encoding.ts';
 import type { TraceFile } from '../trace/formats/lines.ts';
-import { decodeChunks, encodingOf } from '../trace/formats/trace-files.ts';
 
 const isPattern = (path: string): boolean => /[*?]|\[.+\]/.test(path) && !existsSync(path);
 
@@ -92,6 +92,6 @@ function* bytesOf({ path, size }: FoundFile): Generator<Uint8Array> {
 
 /** @throws Error if the file cannot be read */
 export function openFile(file: FoundFile): TraceFile {
-  const encoding = reading(file.path, () => encodingOf(() => bytesOf(file)));
+  const encoding = reading(file.path, () => encodingOf(() => bytesOf(file), { allowsLegacy: true }));
   return { name: file.path, chunks: () => decodeChunks(encoding, bytesOf(file)) };
 }

@@ -3,6 +3,7 @@
  * in one list, or Jepsen's columnar log. Each record keeps its line number for errors, and large numbers keep their
  * digits.
  */
+import { decodeText } from '../../signaling-server/operations/text-encoding.ts';
 import { asInvalid, invalid, orInvalid } from '../../src/arguments.ts';
 
 export interface FileRecord {
@@ -220,19 +221,8 @@ function parseNumber(literal: string): number | LongNumber {
 }
 
 function decode(given: string | Uint8Array): string {
-  if (typeof given === 'string') return given.includes('\0') ? withoutZeros(given) : given;
-  const [first, second] = given;
-  const isLittle = first === 0xff || second === 0;
-  const encoding = isLittle ? 'utf-16le' : first === 0xfe || first === 0 ? 'utf-16be' : 'utf-8';
-  return new TextDecoder(encoding, { fatal: true }).decode(given);
-}
-
-/**
- * Recovers UTF-16 text that was decoded as UTF-8, by removing its NUL characters. Throws unless the text is all ASCII.
- */
-function withoutZeros(given: string): string {
-  const text = given.replace(/^\uFFFD\uFFFD/, '');
-  const letters = text.replaceAll('\0', '');
-  if (letters.length * 2 === text.length && /^[\t\r\n -~]*$/.test(letters)) return letters;
-  throw new Error('the text is UTF-16 that was decoded as UTF-8: pass the bytes of the file instead');
+  // With replacement characters, two different values could compare as equal.
+  if (typeof given !== 'string') return decodeText(given, { fatal: true });
+  if (given.includes('\0')) throw new Error('the text has NUL characters: for UTF-16, pass the bytes of the file');
+  return given;
 }

@@ -105,8 +105,8 @@ export class SiteFolder extends BackupFolder {
   async readInventory(): Promise<Inventory | null> {
     const site = await this.#readSiteFile();
     const first = site?.inventory;
-    const file = await this.files.open(this.pathOf(inventoryFile));
-    const second: unknown = file && (await new Response(file).json().catch(() => null));
+    const file = await readBytes(this.files, this.pathOf(inventoryFile));
+    const second: unknown = file && (await new Response(decodeText(file)).json().catch(() => null));
     const [latest] = [first, second].filter(isInventory).sort((one, other) => other.sequence - one.sequence);
     if (latest === undefined) {
       if (first === undefined && file === null) return null;
@@ -118,8 +118,8 @@ export class SiteFolder extends BackupFolder {
 
   /** Returns whether `.gitignore` says that the folder was written with an inventory. */
   async mentionsInventory(): Promise<boolean> {
-    const file = await this.files.open(this.pathOf('.gitignore'));
-    return file !== null && (await file.text()).includes(inventoryFile);
+    const bytes = await readBytes(this.files, this.pathOf('.gitignore'));
+    return bytes !== null && decodeText(bytes).includes(inventoryFile);
   }
 
   /** Returns the topics of each deleted group. The inventory stands in for a tombstone that a copy has left out. */

@@ -29,7 +29,6 @@ describe('parseHistory', () => {
     ['in UTF-16', wide],
     ['in big-endian UTF-16', Buffer.from(wide).swap16()],
     ['in UTF-16 without a byte order mark', wide.subarray(2)],
-    ['in UTF-16 that was decoded as UTF-8', Buffer.from(lines.replaceAll(/[éë]/g, 'e'), 'utf16le').toString()],
     ['with CRLF line endings', `${staleRead.join('\r\n')}\r\n`],
     ['with a brace inside a string', lines.replace('"b"', '"}"')],
     ['as an array', `[${staleRead.join()}]`],
@@ -56,12 +55,9 @@ describe('parseHistory', () => {
       lines.slice(0, lines.lastIndexOf('"key') + 3),
       'line 3 is not valid JSON: it is cut off',
     ],
+    ['in a legacy encoding', Buffer.from(lines, 'latin1'), 'the history cannot be read'],
     ['that contains the Python literal None', lines.replace('null', 'None'), 'line 1 is not valid JSON'],
-    [
-      'in UTF-16 that lost characters when it was decoded as UTF-8',
-      Buffer.from(lines, 'utf16le').toString(),
-      'pass the bytes of the file',
-    ],
+    ['in UTF-16 that was decoded as UTF-8', Buffer.from(lines, 'utf16le').toString(), 'pass the bytes of the file'],
     [
       'with an invalid result inside an array',
       `[${staleRead.join()},${line('put', 1, 'OK', 7, 8)}]`,

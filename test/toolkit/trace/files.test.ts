@@ -15,6 +15,7 @@ describe('reading trace files', () => {
     ['UTF-16', new Uint8Array(Buffer.from(`\u{FEFF}${text}`, 'utf16le')), 0],
     ['UTF-16 without a byte order mark', new Uint8Array(Buffer.from(text, 'utf16le')), 0],
     ['big-endian UTF-16', new Uint8Array(Buffer.from(`\u{FEFF}${text}`, 'utf16le').swap16()), 0],
+    ['byte order marks of concatenated files', text.replaceAll(/^/gm, '\u{FEFF}\n\u{FEFF}'), 0],
     ['blank lines', `\n\n${text.replaceAll('\n', '\n \n')}\n\n`, 0],
     ['a timestamp prefix on each line', text.replaceAll(/^/gm, '2031/01/02 03:04:05 '), 0],
     ['events concatenated without line breaks', text.replaceAll('\n', ''), 0],
@@ -45,6 +46,14 @@ describe('reading trace files', () => {
     const names = linesOf(...['é', 'è'].map((process) => ({ process, event: 'starts', clock: {} })));
     const trace = await readFiles([file(new Uint8Array(encode(names)))]);
     expect(membersAtEnd(trace).map(({ id }) => id)).toEqual(['é', 'è']);
+  });
+
+  test('keeps values apart that differ only in U+FEFF', async () => {
+    const names = ['ab', 'a\u{FEFF}b'];
+    const trace = await readFiles([
+      file(linesOf(...names.map((process) => ({ process, event: 'starts', clock: {} })))),
+    ]);
+    expect(membersAtEnd(trace)).toHaveLength(2);
   });
 
   test.each([

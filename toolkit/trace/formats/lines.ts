@@ -52,7 +52,7 @@ function lastObjectIn(line: string): number {
   return second !== -1 && jsonOf(first) !== undefined ? line.lastIndexOf(found[0]) : 0;
 }
 
-/** Yields the lines of a file with their numbers. Accepts all line endings, and removes byte order marks. */
+/** Yields the lines of a file with their numbers. Accepts all line endings. */
 export function* textLinesOf(file: TraceFile): Generator<{ readonly text: string; readonly number: number }> {
   let number = 1;
   let pending = '';
@@ -61,7 +61,7 @@ export function* textLinesOf(file: TraceFile): Generator<{ readonly text: string
     if (given === '') continue;
     const chunk: string = endsInReturn && given.startsWith('\n') ? given.slice(1) : given;
     endsInReturn = chunk.endsWith('\r');
-    const lines = chunk.replaceAll('\u{FEFF}', '').split(/\r\n?|\n/);
+    const lines = chunk.split(/\r\n?|\n/);
     const rest = lines.pop() ?? '';
     for (const line of lines) {
       yield { text: pending + line, number: number++ };

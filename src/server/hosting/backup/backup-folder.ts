@@ -9,6 +9,7 @@
  * dates in file names come from a clock that may have been wrong: they only order files that no manifest lists.
  */
 import { join } from 'node:path';
+import { decodeText } from '../../../../signaling-server/operations/text-encoding.ts';
 import type { FieldReader } from '../../../encoding/field-reader.ts';
 import { RaftError } from '../../../errors.ts';
 import { type AccessSecret, isAccessSecret } from '../../../identity/derived-keys.ts';
@@ -111,7 +112,7 @@ export class BackupFolder {
   /** Returns the topics in a group's tombstone. */
   async tombstone(group: GroupId): Promise<readonly string[]> {
     const bytes = await readBytes(this.files, this.pathOf(`${group}.deleted`));
-    return new TextDecoder().decode(bytes ?? undefined).match(/\S+/g) ?? [];
+    return decodeText(bytes ?? new Uint8Array()).match(/\S+/g) ?? [];
   }
 
   writeTombstone(group: GroupId, topics: readonly string[]): Promise<void> {
