@@ -6,7 +6,7 @@ import { rehearse } from '../demo/lessons/rehearsal.ts';
 import { requestsAt } from '../demo/view/client-requests.ts';
 import { entryText } from '../demo/view/names.ts';
 import type { Notation } from '../demo/view/notation.ts';
-import type { Recording } from 'flotilla/devtools';
+import type { Recording } from '../toolkit/trace/recording.ts';
 import { expect, test } from './fixtures.ts';
 
 type Drawing = Readonly<Record<'roles' | 'terms' | 'logs' | 'responses', readonly string[]>>;

@@ -2,14 +2,10 @@
  * The recording of a real cluster, in the form that the lab's views draw. Records arrive with member ids, and are kept
  * that way too, because names arrive late and can change: the recording is then rebuilt with the new names.
  */
-import {
-  type LinkRecord,
-  type MessageRecord,
-  type NodeId,
-  type Picture,
-  Recording,
-  type TraceRecord,
-} from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
+import type { Picture } from '../../toolkit/trace/picture.ts';
+import { Recording } from '../../toolkit/trace/recording.ts';
+import type { LinkRecord, MessageRecord, TraceRecord } from '../../toolkit/trace/records.ts';
 import { Timeline } from '../view/timeline.ts';
 import { compareNames, renameMembers } from './rename-members.ts';
 

@@ -1,6 +1,6 @@
 /** The frames of a `FrameCluster` as small windows, each with its member's role and the faults that it can suffer. */
-import type { MemberPicture, Picture } from 'flotilla/devtools';
 import type { ReactElement } from 'react';
+import type { MemberPicture, Picture } from '../../toolkit/trace/picture.ts';
 import { standing } from '../view/names.ts';
 import type { Frame, FrameCluster } from './frame-cluster.ts';
 import type { TraceCollector } from './trace-collector.ts';

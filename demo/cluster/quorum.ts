@@ -1,5 +1,6 @@
 /** Determines from a picture whether a real cluster can commit. */
-import { type NodeId, pathOf, type Picture } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
+import { pathOf, type Picture } from '../../toolkit/trace/picture.ts';
 import { bestInformed } from '../view/geometry.ts';
 
 export interface MissingQuorum {

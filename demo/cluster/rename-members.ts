@@ -1,5 +1,6 @@
 /** Replaces the member ids in a trace record with names, for `ClusterRecording`. Users' text is left as it is. */
-import type { EntryRecord, EventRecord, MessageRecord, NodeId, TraceRecord } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
+import type { EntryRecord, EventRecord, MessageRecord, TraceRecord } from '../../toolkit/trace/records.ts';
 
 type NameOf = (id: NodeId) => NodeId;
 type EventNamed<Name> = Extract<EventRecord, { readonly name: Name }>;

@@ -3,7 +3,7 @@
  * group's links, so a page still sees a member whose links it has cut.
  */
 import type { NodeId } from 'flotilla';
-import type { EventRecord } from 'flotilla/devtools';
+import type { EventRecord } from '../../toolkit/trace/records.ts';
 
 /** A request to drop all messages between two members or, without `other`, between one member and all others. */
 export interface Cut {

@@ -1,5 +1,7 @@
 /** Collects the traces of a group's members in this browser, whether they run in frames or in tabs. */
-import { type EntryRecord, type NodeId, pathOf } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
+import { pathOf } from '../../toolkit/trace/picture.ts';
+import type { EntryRecord } from '../../toolkit/trace/records.ts';
 import { ClusterRecording } from './cluster-recording.ts';
 import { type Cut, type MemberFacts, TraceChannel, type TraceReport } from './trace-channel.ts';
 

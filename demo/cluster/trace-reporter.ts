@@ -1,6 +1,7 @@
 /** Reports one member's trace to the pages of this browser that draw it, and cuts its links when they ask. */
 import type { Group, NodeId } from 'flotilla';
-import { type EventRecord, eventRecord, type LinkBreaker } from 'flotilla/devtools';
+import type { LinkBreaker } from '../../toolkit/devtools/link-breaker.ts';
+import { type EventRecord, eventRecord } from '../../toolkit/trace/records.ts';
 import { type Cut, type MemberFacts, type MemberName, TraceChannel, type TraceMessage } from './trace-channel.ts';
 
 export interface TraceReporterInit<Command> {

@@ -1,6 +1,6 @@
 /** A member's log as a row of boats. Membership entries, no-ops and repeats of a retried command are left out. */
-import type { MemberPicture } from 'flotilla/devtools';
 import { memo, type ReactElement } from 'react';
+import type { MemberPicture } from '../../toolkit/trace/picture.ts';
 import { type Boats, boatSvg, parseMove } from '../live-example/boat.ts';
 
 const labels = { committed: 'committed', pending: 'not known to be committed', refused: 'refused' } as const;

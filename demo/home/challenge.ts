@@ -4,7 +4,8 @@
  * Faults are possible only once the round `hasBegun`. Before that, fewer than three members vote, and the two that a
  * fault leaves might be unable to elect a leader.
  */
-import type { NodeId, Picture } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
+import type { Picture } from '../../toolkit/trace/picture.ts';
 import { emptyPicture } from '../cluster/cluster-recording.ts';
 import type { Frame, FrameCluster } from '../cluster/frame-cluster.ts';
 import { TraceCollector } from '../cluster/trace-collector.ts';

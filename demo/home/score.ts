@@ -4,7 +4,7 @@
  * counts as a loss. The score is stored apart from the group, so that it also covers a reload, and the
  * loss of the members' stores.
  */
-import type { MemberPicture } from 'flotilla/devtools';
+import type { MemberPicture } from '../../toolkit/trace/picture.ts';
 import type { Reset } from '../cluster/saved-cluster.ts';
 import type { Boats, Move } from '../live-example/boat.ts';
 import { browserStorage } from '../shared/page-storage.ts';

@@ -1,6 +1,7 @@
 /** The scene of the landing page: three members as seas with their logs, and the cables between them. */
-import type { FlightRecord, NodeId } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
 import type { ReactElement } from 'react';
+import type { FlightRecord } from '../../toolkit/trace/records.ts';
 import type { Frame, FrameCluster } from '../cluster/frame-cluster.ts';
 import { longestTimeoutMs, tickMs } from '../cluster/timing.ts';
 import type { BoatMember } from '../live-example/view.ts';

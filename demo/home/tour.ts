@@ -2,7 +2,8 @@
  * Chooses the landing page's one prompt. It describes what the members have really done, so it stays true whether the
  * visitor follows it or cuts cables and closes members in any order.
  */
-import type { MemberPicture, NodeId, Picture } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
+import type { MemberPicture, Picture } from '../../toolkit/trace/picture.ts';
 import { type Boats, type Move, parseMove } from '../live-example/boat.ts';
 import { leaderOf } from '../view/timeline.ts';
 import { type Cable, cables, names } from './cables.ts';

@@ -1,6 +1,12 @@
 /** The lab's URLs. A URL encodes a whole run, its setup and its actions, in a few hundred characters. */
-import type { NodeId } from 'flotilla/devtools';
-import { type ClusterAction, type ClusterRun, defaultClusterSetup, readAction, readSetup } from 'flotilla/simulation';
+import type { NodeId } from 'flotilla';
+import {
+  type ClusterAction,
+  defaultClusterSetup,
+  readAction,
+  readSetup,
+} from '../../toolkit/simulation/cluster-actions.ts';
+import type { ClusterRun } from '../../toolkit/simulation/simulated-cluster.ts';
 import type { Selection } from '../view/ring.tsx';
 import { pack, unpack } from './packed-text.ts';
 import type { Frame } from './player.ts';

@@ -1,7 +1,7 @@
 /** The menu for the whole cluster: lessons, the trace checker, a new cluster, partitions, and the link to this run. */
-import type { ClusterSetup } from 'flotilla/simulation';
 import { type ReactElement, type ReactNode, useContext, useRef, useState } from 'react';
 import { Button, Dialog, DialogTrigger, Menu, MenuItem, MenuTrigger, Popover } from 'react-aria-components';
+import type { ClusterSetup } from '../../toolkit/simulation/cluster-actions.ts';
 import type { Task } from '../tasks/task.ts';
 import { TaskMenu } from '../tasks/task-menu.tsx';
 import { ControlsContext } from '../view/offered-controls.ts';

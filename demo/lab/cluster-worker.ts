@@ -1,5 +1,5 @@
 /** The player's client for the simulation worker. It sends one request at a time. */
-import type { TraceRecord } from 'flotilla/devtools';
+import type { TraceRecord } from '../../toolkit/trace/records.ts';
 import type { Answer, Reply, Request } from './protocol.ts';
 
 /** @param take gets what has happened, in parts, before the answer; `left`: how many records are still to come */

@@ -2,8 +2,9 @@
  * The undo history of the lab. Each action can be undone and redone, and abandoned branches of a run can be revisited.
  * Runs are stored as data, and recomputed when they are shown.
  */
-import type { NodeId } from 'flotilla/devtools';
-import type { ClusterAction, ClusterRun } from 'flotilla/simulation';
+import type { NodeId } from 'flotilla';
+import type { ClusterAction } from '../../toolkit/simulation/cluster-actions.ts';
+import type { ClusterRun } from '../../toolkit/simulation/simulated-cluster.ts';
 import { letterOf } from '../view/names.ts';
 
 /** A run, how far it was played, and the moment of it that was shown. */

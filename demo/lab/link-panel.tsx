@@ -1,7 +1,8 @@
 /** The detail panel of a link: for each direction, whether it is cut, its latency and its loss rate. */
-import { type NodeId, pathOf } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
 import { type ReactElement, useEffect, useRef, useState } from 'react';
 import { Button } from 'react-aria-components';
+import { pathOf } from '../../toolkit/trace/picture.ts';
 import { letterOf } from '../view/names.ts';
 import type { Player } from './player.ts';
 import { useFrame } from './use-frame.ts';

@@ -1,6 +1,5 @@
 /** The detail panel of a member: its state, the available actions, and explanations of its decisions. */
-import { lastOf, type LinkRecord, type MemberPicture, newestDecisions, type NodeId } from 'flotilla/devtools';
-import type { ClusterAction } from 'flotilla/simulation';
+import type { NodeId } from 'flotilla';
 import {
   memo,
   type ReactElement,
@@ -12,6 +11,10 @@ import {
   useState,
 } from 'react';
 import { Button } from 'react-aria-components';
+import type { ClusterAction } from '../../toolkit/simulation/cluster-actions.ts';
+import { newestDecisions } from '../../toolkit/trace/explanations.ts';
+import { lastOf, type MemberPicture } from '../../toolkit/trace/picture.ts';
+import type { LinkRecord } from '../../toolkit/trace/records.ts';
 import { letterOf, preCandidateMeaning, standing, withLetters } from '../view/names.ts';
 import { type Control, ControlsContext } from '../view/offered-controls.ts';
 import { whyNotCommitted } from '../view/timeline.ts';

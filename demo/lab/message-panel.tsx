@@ -1,7 +1,7 @@
 /** The detail panel of a message in flight: its fields, and the faults that can be applied to it. */
-import type { FlightRecord } from 'flotilla/devtools';
 import { type ReactElement, useContext } from 'react';
 import { Button } from 'react-aria-components';
+import type { FlightRecord } from '../../toolkit/trace/records.ts';
 import { letterOf, styleOf } from '../view/names.ts';
 import { ControlsContext } from '../view/offered-controls.ts';
 import { describeRpc } from '../view/rpc-fields.ts';

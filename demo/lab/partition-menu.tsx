@@ -1,8 +1,9 @@
 /** The menu of network partitions. */
-import type { NodeId, Picture } from 'flotilla/devtools';
-import type { ClusterAction } from 'flotilla/simulation';
+import type { NodeId } from 'flotilla';
 import type { ReactElement } from 'react';
 import { Button, Menu, MenuItem, MenuTrigger, Popover } from 'react-aria-components';
+import type { ClusterAction } from '../../toolkit/simulation/cluster-actions.ts';
+import type { Picture } from '../../toolkit/trace/picture.ts';
 import { leaderOf } from '../view/timeline.ts';
 import type { Player } from './player.ts';
 

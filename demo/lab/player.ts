@@ -2,8 +2,10 @@
  * Plays a simulated cluster: holds the recording and the displayed time. At the end of the recording the simulation
  * continues. An action at an earlier time starts a new branch, and the previous branch is kept.
  */
-import { type Picture, Recording } from 'flotilla/devtools';
-import { type ClusterAction, type ClusterRun, type ClusterSetup, readSetup } from 'flotilla/simulation';
+import { type ClusterAction, type ClusterSetup, readSetup } from '../../toolkit/simulation/cluster-actions.ts';
+import type { ClusterRun } from '../../toolkit/simulation/simulated-cluster.ts';
+import type { Picture } from '../../toolkit/trace/picture.ts';
+import { Recording } from '../../toolkit/trace/recording.ts';
 import type { Lesson } from '../lessons/lesson.ts';
 import type { Scene } from '../lessons/rehearsal.ts';
 import { type Ask, ClusterWorker } from './cluster-worker.ts';

@@ -1,6 +1,9 @@
 /** The messages between the page and the simulation worker. The worker answers each request once, in order. */
-import type { ReadTrace, TraceRecord } from 'flotilla/devtools';
-import type { ClusterAction, ClusterRun, SearchProgress } from 'flotilla/simulation';
+import type { ClusterAction } from '../../toolkit/simulation/cluster-actions.ts';
+import type { SearchProgress } from '../../toolkit/simulation/run-search.ts';
+import type { ClusterRun } from '../../toolkit/simulation/simulated-cluster.ts';
+import type { ReadTrace } from '../../toolkit/trace/formats/replay.ts';
+import type { TraceRecord } from '../../toolkit/trace/records.ts';
 import type { Lesson } from '../lessons/lesson.ts';
 import type { Scene } from '../lessons/rehearsal.ts';
 

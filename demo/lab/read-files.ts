@@ -1,5 +1,9 @@
 /** Reads the files of a trace, in the worker: those of a large group take seconds. */
-import { flightsOf, loadTraceFiles, type ReadTrace, readTrace, type TraceRecord } from 'flotilla/devtools';
+import { readTrace } from '../../toolkit/trace/formats/read-trace.ts';
+import type { ReadTrace } from '../../toolkit/trace/formats/replay.ts';
+import { loadTraceFiles } from '../../toolkit/trace/formats/trace-files.ts';
+import { flightsOf } from '../../toolkit/trace/recording.ts';
+import type { TraceRecord } from '../../toolkit/trace/records.ts';
 
 async function read(files: readonly File[]): Promise<ReadTrace> {
   const texts = await loadTraceFiles(files);

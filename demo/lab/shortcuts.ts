@@ -1,7 +1,7 @@
 /** The keyboard shortcuts: one list drives both the key bindings and the help panel. */
-import type { MemberPicture } from 'flotilla/devtools';
 import { useEffect } from 'react';
 import { tinykeys } from 'tinykeys';
+import type { MemberPicture } from '../../toolkit/trace/picture.ts';
 import { styleOf } from '../view/names.ts';
 import type { Selection } from '../view/ring.tsx';
 import { isControlled, onPress, notify } from './parent-page.ts';

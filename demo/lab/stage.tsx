@@ -1,5 +1,5 @@
 /** The main view: the cluster as a ring, with information about the whole run in its corners. */
-import type { NodeId } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
 import { type ReactElement, useCallback, useContext } from 'react';
 import { Button } from 'react-aria-components';
 import { LessonLink } from '../lessons/lesson-link.tsx';

@@ -1,7 +1,7 @@
 /** "Check your own Raft": the button and the dialog at `lab/#check`, and the opening of trace files. */
-import { maxTraceMegabytes } from 'flotilla/devtools';
 import { type ReactElement, type RefObject, useState } from 'react';
 import { Button, Dialog, Heading, Modal } from 'react-aria-components';
+import { maxTraceMegabytes } from '../../toolkit/trace/formats/trace-files.ts';
 import { openFirst } from './opening.ts';
 import type { Player } from './player.ts';
 import { TraceFile } from './trace-file.tsx';

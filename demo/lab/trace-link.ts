@@ -2,7 +2,8 @@
  * Encodes a trace in a URL, for handing in coursework. It holds as many records before one moment as fit, and opens
  * like a file.
  */
-import type { Recording, TraceRecord } from 'flotilla/devtools';
+import type { Recording } from '../../toolkit/trace/recording.ts';
+import type { TraceRecord } from '../../toolkit/trace/records.ts';
 import { pack, unpack } from './packed-text.ts';
 
 /** Characters of a link that mail programs and the forms of a course still take. */

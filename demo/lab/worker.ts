@@ -1,6 +1,8 @@
 /** Runs the simulated cluster in a worker, so that it does not block rendering. */
-import type { TraceRecord } from 'flotilla/devtools';
-import { type ClusterRun, recordSeed, searchHarm, SimulatedCluster } from 'flotilla/simulation';
+import { recordSeed } from '../../toolkit/simulation/recorded-run.ts';
+import { searchHarm } from '../../toolkit/simulation/run-search.ts';
+import { type ClusterRun, SimulatedCluster } from '../../toolkit/simulation/simulated-cluster.ts';
+import type { TraceRecord } from '../../toolkit/trace/records.ts';
 import { rehearse } from '../lessons/rehearsal.ts';
 import type { Answer, Reply, Request, RunState, SearchState } from './protocol.ts';
 import { readFiles } from './read-files.ts';

@@ -1,6 +1,6 @@
 /** Steps through a lesson, forward and back. Each step shows part of a run that `rehearsal.ts` has computed. */
-import type { Recording } from 'flotilla/devtools';
-import type { ClusterRun } from 'flotilla/simulation';
+import type { ClusterRun } from '../../toolkit/simulation/simulated-cluster.ts';
+import type { Recording } from '../../toolkit/trace/recording.ts';
 import type { Frame, Player } from '../lab/player.ts';
 import type { StepControl } from '../lab/step-control.ts';
 import { type Lesson, startedMs } from './lesson.ts';

@@ -2,8 +2,9 @@
  * The lesson format: plain data, so that teachers can write their own. A lesson is a cluster and a list of steps. Each
  * step has a text, an optional question, actions on the cluster, and a condition until which it plays.
  */
-import type { MemberPicture, NodeId, Picture } from 'flotilla/devtools';
-import type { ClusterAction, ClusterSetup } from 'flotilla/simulation';
+import type { NodeId } from 'flotilla';
+import type { ClusterAction, ClusterSetup } from '../../toolkit/simulation/cluster-actions.ts';
+import type { MemberPicture, Picture } from '../../toolkit/trace/picture.ts';
 import { fullNotation, type Notation, type NotationPart } from '../view/notation.ts';
 import type { Control } from '../view/offered-controls.ts';
 import { leaderOf, type Timeline } from '../view/timeline.ts';

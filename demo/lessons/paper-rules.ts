@@ -1,7 +1,9 @@
 /**
  * The rules of figure 2 of the Raft paper in our own words, and which of them a member is applying at a given moment.
  */
-import type { NodeId, Recording, TraceRecord } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
+import type { Recording } from '../../toolkit/trace/recording.ts';
+import type { TraceRecord } from '../../toolkit/trace/records.ts';
 
 /** By group, each rule under a short name. */
 export const paperRules = {

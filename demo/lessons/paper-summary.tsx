@@ -1,6 +1,7 @@
 /** Figure 2 of the paper beside a running member: its state, and the rules that it follows at this moment. */
-import type { MemberPicture, NodeId } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
 import type { ReactElement } from 'react';
+import type { MemberPicture } from '../../toolkit/trace/picture.ts';
 import type { Player } from '../lab/player.ts';
 import { useFrame } from '../lab/use-frame.ts';
 import { leaderOf } from '../view/timeline.ts';

@@ -2,8 +2,8 @@
  * Computes all runs of a lesson in advance, so that the lesson can step back and forth, open at any step, and be
  * tested.
  */
-import { Recording } from 'flotilla/devtools';
-import { type ClusterRun, SimulatedCluster } from 'flotilla/simulation';
+import { type ClusterRun, SimulatedCluster } from '../../toolkit/simulation/simulated-cluster.ts';
+import { Recording } from '../../toolkit/trace/recording.ts';
 import { Timeline } from '../view/timeline.ts';
 import { actionOf, type Lesson, momentOf, startedMs, type Step } from './lesson.ts';
 

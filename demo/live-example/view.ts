@@ -1,6 +1,6 @@
 /** Renders one member's boats, and connects the member to the landing page when it runs in a frame there. */
 import type { Group, NodeId, RaftError } from 'flotilla';
-import { breakableLinks } from 'flotilla/devtools';
+import { breakableLinks } from '../../toolkit/devtools/link-breaker.ts';
 import { frameName, frameOptions, handOver } from '../cluster/member-frame.ts';
 import { TraceReporter } from '../cluster/trace-reporter.ts';
 import { explainFailure } from '../shared/start-problem.ts';

@@ -3,7 +3,7 @@
  * devices, and cuts its links when one of those asks.
  */
 import type { NodeId } from 'flotilla';
-import type { LinkBreaker } from 'flotilla/devtools';
+import type { LinkBreaker } from '../../toolkit/devtools/link-breaker.ts';
 import type { Cut, MemberName } from '../cluster/trace-channel.ts';
 import { TraceReporter } from '../cluster/trace-reporter.ts';
 import { inMs, keepDoing } from '../view/pace.ts';

@@ -1,5 +1,4 @@
 /** The teacher's menu: ways to add members, tasks, and one-off actions. */
-import { formatRecord } from 'flotilla/devtools';
 import { memo, type NamedExoticComponent, type ReactElement, useState } from 'react';
 import {
   Button,
@@ -12,6 +11,7 @@ import {
   Modal,
   Popover,
 } from 'react-aria-components';
+import { formatRecord } from '../../toolkit/trace/records.ts';
 import type { FrameCluster } from '../cluster/frame-cluster.ts';
 import { usePhonesCanJoin } from '../cluster/use-phones.ts';
 import { LinkCode, useLinkForOthers } from '../shared/link-code.tsx';

@@ -10,8 +10,8 @@ import {
   type PresenceDefinition,
   type TabOptions,
 } from 'flotilla';
-import type { MemberPicture } from 'flotilla/devtools';
 import { z } from 'zod';
+import type { MemberPicture } from '../../toolkit/trace/picture.ts';
 import { iceServers } from '../shared/ice-servers.ts';
 import { countedTerms } from '../cluster/timing.ts';
 import { type Command, type Table, table } from './machine.ts';

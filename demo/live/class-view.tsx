@@ -1,8 +1,8 @@
 /** Draws a class with the lab's views: the ring, the logs, the events and the space-time diagram. */
 import type { NodeId } from 'flotilla';
-import type { Picture } from 'flotilla/devtools';
 import { memo, type ReactElement, type ReactNode, useCallback, useMemo, useState } from 'react';
 import { Button } from 'react-aria-components';
+import type { Picture } from '../../toolkit/trace/picture.ts';
 import { emptyPicture } from '../cluster/cluster-recording.ts';
 import { longestTimeoutMs, tickMs } from '../cluster/timing.ts';
 import { useRedrawing } from '../cluster/use-redrawing.ts';

@@ -3,7 +3,7 @@
  * devices, merged into one recording under the members' names.
  */
 import type { NodeId, Present } from 'flotilla';
-import { lastOf, type MemberPicture, type Picture } from 'flotilla/devtools';
+import { lastOf, type MemberPicture, type Picture } from '../../toolkit/trace/picture.ts';
 import type { ClusterRecording } from '../cluster/cluster-recording.ts';
 import { TraceCollector } from '../cluster/trace-collector.ts';
 import { bestInformed } from '../view/geometry.ts';

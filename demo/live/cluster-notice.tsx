@@ -1,6 +1,6 @@
 /** Explains why a cluster makes no progress, and offers the remedies. */
-import type { Picture } from 'flotilla/devtools';
 import type { ReactElement, ReactNode } from 'react';
+import type { Picture } from '../../toolkit/trace/picture.ts';
 import { explainOrigin } from '../cluster/cluster-origin.ts';
 import type { Frame, FrameCluster } from '../cluster/frame-cluster.ts';
 import { isPartitioned, missingQuorum } from '../cluster/quorum.ts';

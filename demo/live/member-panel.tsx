@@ -1,8 +1,8 @@
 /** The panel of the member selected in the ring, with the available actions. */
 import type { NodeId } from 'flotilla';
-import { lastOf, type MemberPicture } from 'flotilla/devtools';
 import { type ReactElement, useState } from 'react';
 import { Button } from 'react-aria-components';
+import { lastOf, type MemberPicture } from '../../toolkit/trace/picture.ts';
 import { letterOf, standing } from '../view/names.ts';
 import type { DemoGroup } from './class-presence.ts';
 import { type Classroom, cutMs } from './classroom.ts';

@@ -1,5 +1,6 @@
 /** Summarizes a member for other devices, compactly enough to broadcast a few times per second. */
-import { eventRecord, type MessageRecord, Recording } from 'flotilla/devtools';
+import { Recording } from '../../toolkit/trace/recording.ts';
+import { eventRecord, type MessageRecord } from '../../toolkit/trace/records.ts';
 import { tickMs } from '../cluster/timing.ts';
 import { type DemoGroup, type SentMessage, type MemberSummary, shortId } from './class-presence.ts';
 

@@ -1,6 +1,6 @@
 /** A member of the live view's cluster. It runs in a frame, and shows its own copy of the state. */
 import { openFromUrl } from 'flotilla';
-import { breakableLinks } from 'flotilla/devtools';
+import { breakableLinks } from '../../toolkit/devtools/link-breaker.ts';
 import { frameName, frameOptions, handOver } from '../cluster/member-frame.ts';
 import { ClassMember } from './class-member.ts';
 import { classOptions } from './class-presence.ts';

@@ -1,7 +1,7 @@
 /** A student's main panel: their own name, the current leader, and the available actions. */
 import type { GroupStatus } from 'flotilla';
-import type { MemberPicture } from 'flotilla/devtools';
 import { type ReactElement, useState } from 'react';
+import type { MemberPicture } from '../../toolkit/trace/picture.ts';
 import { EditableText } from '../shared/editable-text.tsx';
 import { LoadingBar } from '../shared/loading-bar.tsx';
 import { keepUserName } from '../shared/user-name.ts';

@@ -3,7 +3,7 @@
  * itself is a member. It is kept outside React, so that it survives unmounting.
  */
 import { forgetGroup, hasInvite, joinGroup } from 'flotilla';
-import { breakableLinks } from 'flotilla/devtools';
+import { breakableLinks } from '../../toolkit/devtools/link-breaker.ts';
 import { FrameCluster } from '../cluster/frame-cluster.ts';
 import { probeLinks } from '../cluster/link-probe.ts';
 import { claimSlot, claimSlotOf } from '../cluster/saved-cluster.ts';

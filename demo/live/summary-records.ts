@@ -1,6 +1,6 @@
 /** Turns the summaries of a member on another device into trace records, so that it is drawn like a local member. */
 import type { NodeId } from 'flotilla';
-import type { EntryRecord } from 'flotilla/devtools';
+import type { EntryRecord } from '../../toolkit/trace/records.ts';
 import type { ClusterRecording } from '../cluster/cluster-recording.ts';
 import { tickMs } from '../cluster/timing.ts';
 import { unreachable } from '../view/names.ts';

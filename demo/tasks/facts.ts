@@ -1,13 +1,7 @@
 /** Queries on a cluster's state that the checks of several tasks share. */
-import {
-  type EntryRecord,
-  lastOf,
-  type MemberPicture,
-  type NodeId,
-  type Picture,
-  termIn,
-  type TraceRecord,
-} from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
+import { lastOf, type MemberPicture, type Picture, termIn } from '../../toolkit/trace/picture.ts';
+import type { EntryRecord, TraceRecord } from '../../toolkit/trace/records.ts';
 import { bestInformed } from '../view/geometry.ts';
 import { entryText, letterOf } from '../view/names.ts';
 

@@ -1,5 +1,7 @@
 /** The tasks on majorities and elections. */
-import { type LinkRecord, type MemberPicture, type NodeId, pathOf, type Picture } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
+import { type MemberPicture, pathOf, type Picture } from '../../toolkit/trace/picture.ts';
+import type { LinkRecord } from '../../toolkit/trace/records.ts';
 import {
   commitIn,
   entriesAfter,

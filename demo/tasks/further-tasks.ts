@@ -1,5 +1,7 @@
 /** The tasks on logs, snapshots and time. */
-import { type EntryRecord, lastOf, type MemberPicture, type NodeId } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
+import { lastOf, type MemberPicture } from '../../toolkit/trace/picture.ts';
+import type { EntryRecord } from '../../toolkit/trace/records.ts';
 import {
   commitIn,
   entriesAfter,

@@ -1,7 +1,7 @@
 /** Shows a task's goal and the student's progress. */
-import { readSetup } from 'flotilla/simulation';
 import { type ReactElement, type ReactNode, useContext, useEffect, useMemo, useRef, useState } from 'react';
 import { Button } from 'react-aria-components';
+import { readSetup } from '../../toolkit/simulation/cluster-actions.ts';
 import { finishedTasks } from '../lab/finished.ts';
 import { notify } from '../lab/parent-page.ts';
 import type { Frame, Player } from '../lab/player.ts';

@@ -2,8 +2,11 @@
  * The task format: plain data, so that teachers can write their own. The student acts freely on a cluster, and the page
  * checks the result, not the steps taken.
  */
-import type { Picture, Recording, TraceRecord } from 'flotilla/devtools';
-import type { ClusterRun, ClusterSetup } from 'flotilla/simulation';
+import type { ClusterSetup } from '../../toolkit/simulation/cluster-actions.ts';
+import type { ClusterRun } from '../../toolkit/simulation/simulated-cluster.ts';
+import type { Picture } from '../../toolkit/trace/picture.ts';
+import type { Recording } from '../../toolkit/trace/recording.ts';
+import type { TraceRecord } from '../../toolkit/trace/records.ts';
 import type { Control } from '../view/offered-controls.ts';
 
 /** A part of the aim, and what is true of it now: `2 leaders now: S1 of term 1, S3 of term 2`. */

@@ -1,5 +1,6 @@
 /** Derives the clients that the ring draws at a moment from the operations of a run. */
-import type { NodeId, OperationRecord } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
+import type { OperationRecord } from '../../toolkit/trace/records.ts';
 
 /** A client stays connected for this long after its response, in milliseconds. */
 const connectedMs = 3000;

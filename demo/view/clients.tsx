@@ -1,6 +1,7 @@
 /** The clients below the ring: a laptop for each, with its request, the response, and an arrow to its member. */
-import type { NodeId, Picture } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
 import type { ReactElement } from 'react';
+import type { Picture } from '../../toolkit/trace/picture.ts';
 import type { ClientRequest } from './client-requests.ts';
 import { type Box, isLabelAbove, nodeRadius, type Place } from './geometry.ts';
 import { letterOf } from './names.ts';

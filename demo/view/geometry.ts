@@ -1,5 +1,6 @@
 /** The layout of members: voters on a ring, and non-voters outside it. */
-import type { MemberPicture, NodeId, Picture } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
+import type { MemberPicture, Picture } from '../../toolkit/trace/picture.ts';
 
 export interface Place {
   readonly x: number;

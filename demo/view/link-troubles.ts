@@ -1,5 +1,6 @@
 /** Describes link faults in words, for the whole group and for one member. */
-import type { LinkRecord, NodeId } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
+import type { LinkRecord } from '../../toolkit/trace/records.ts';
 import { letterOf } from './names.ts';
 
 /** The links of a member were like this from a moment until the next. */

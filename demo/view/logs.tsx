@@ -1,13 +1,5 @@
 /** The logs of all members side by side: what is committed, what is on disk, and where they differ. */
 import {
-  lastOf,
-  type LogPicture,
-  type MemberPicture,
-  type Picture,
-  type ProgressPicture,
-  termIn,
-} from 'flotilla/devtools';
-import {
   type CSSProperties,
   memo,
   type NamedExoticComponent,
@@ -16,6 +8,14 @@ import {
   useEffect,
   useRef,
 } from 'react';
+import {
+  lastOf,
+  type LogPicture,
+  type MemberPicture,
+  type Picture,
+  type ProgressPicture,
+  termIn,
+} from '../../toolkit/trace/picture.ts';
 import { entryText, letterOf, shortNameOf } from './names.ts';
 import { colourClass, NotationContext } from './notation.ts';
 import { ControlsContext } from './offered-controls.ts';

@@ -2,8 +2,10 @@
  * The animated parts of the ring: messages in flight and election timers. They are drawn on a canvas, because they
  * change on every frame.
  */
-import type { FlightRecord, NodeId, Picture } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
 import { type ReactElement, useRef } from 'react';
+import type { Picture } from '../../toolkit/trace/picture.ts';
+import type { FlightRecord } from '../../toolkit/trace/records.ts';
 import { badgePlaceOf, badgeRadius, type Box, fitted, nodeRadius, type Place } from './geometry.ts';
 import { styleOf } from './names.ts';
 import { colourTerm, type Notation } from './notation.ts';

@@ -1,5 +1,7 @@
 /** Names and colours that users can tell apart, the same in all views. */
-import type { EntryRecord, MemberPicture, MessageRecord, NodeId } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
+import type { MemberPicture } from '../../toolkit/trace/picture.ts';
+import type { EntryRecord, MessageRecord } from '../../toolkit/trace/records.ts';
 
 /**
  * Members of a simulated cluster are n1, n2 and so on; users see letters, up to Z. Others go by their names, whole. A

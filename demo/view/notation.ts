@@ -1,6 +1,6 @@
 /** The optional parts of the drawing. A lesson shows only those that it has explained, or that an earlier one has. */
 import { type Context, createContext } from 'react';
-import type { MessageRecord } from 'flotilla/devtools';
+import type { MessageRecord } from '../../toolkit/trace/records.ts';
 import { termClass } from './names.ts';
 
 const parts = [

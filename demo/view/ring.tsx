@@ -1,6 +1,8 @@
 /** The cluster as a ring: the leader, the votes, the state of the links, and the messages in flight. */
-import { type FlightRecord, lastOf, type MemberPicture, type NodeId, pathOf, type Picture } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
 import { type KeyboardEvent, memo, type MouseEvent, type ReactElement, useContext, useMemo } from 'react';
+import { lastOf, type MemberPicture, pathOf, type Picture } from '../../toolkit/trace/picture.ts';
+import type { FlightRecord } from '../../toolkit/trace/records.ts';
 import type { ClientRequest } from './client-requests.ts';
 import { Clients, withClientRow } from './clients.tsx';
 import {

@@ -1,5 +1,5 @@
 /** Describes a message by the arguments or results that the Raft paper lists for it, for the lab's message panel. */
-import type { MessageRecord } from 'flotilla/devtools';
+import type { MessageRecord } from '../../toolkit/trace/records.ts';
 import { letterOf } from './names.ts';
 
 /** The paper's description of each field, shortened. */

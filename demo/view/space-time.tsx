@@ -1,7 +1,9 @@
 /** The run as a space-time diagram: a lane per member, a line per message, and a bar per client operation. */
 import { scaleLinear } from 'd3-scale';
-import type { FlightRecord, NodeId, OperationRecord, Recording } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
 import { type PointerEvent, type ReactElement, useRef } from 'react';
+import type { Recording } from '../../toolkit/trace/recording.ts';
+import type { FlightRecord, OperationRecord } from '../../toolkit/trace/records.ts';
 import { CanvasLabels } from './canvas-labels.ts';
 import type { LinkTrouble } from './link-troubles.ts';
 import { letterOf, styleOf, plainName } from './names.ts';

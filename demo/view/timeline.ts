@@ -1,5 +1,8 @@
 /** Summarizes a growing recording: each member's intervals in one role and term, and one sentence per event. */
-import type { Condition, LinkRecord, MemberPicture, NodeId, Picture, Recording, TraceRecord } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
+import type { MemberPicture, Picture } from '../../toolkit/trace/picture.ts';
+import type { Recording } from '../../toolkit/trace/recording.ts';
+import type { Condition, LinkRecord, TraceRecord } from '../../toolkit/trace/records.ts';
 import { describeChange, type LinkTrouble, troubleOf } from './link-troubles.ts';
 import { letterOf, unreachable, withLetters } from './names.ts';
 

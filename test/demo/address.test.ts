@@ -1,8 +1,8 @@
 /** Tests the URL fragments of the visualizer. Links that users have saved must stay valid. */
-import type { NodeId } from 'flotilla/devtools';
-import { defaultClusterSetup } from 'flotilla/simulation';
+import type { NodeId } from 'flotilla';
 import { expect, it } from 'vitest';
 import { addressOf, packRun, readAddress, readSelection, unpackRun } from '../../demo/lab/address.ts';
+import { defaultClusterSetup } from '../../toolkit/simulation/cluster-actions.ts';
 
 it.each([
   ['#lesson=election', { kind: 'lesson', id: 'election', step: 0 }],

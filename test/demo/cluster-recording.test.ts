@@ -1,9 +1,10 @@
-import type { EntryRecord, NodeId } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { ClusterRecording } from '../../demo/cluster/cluster-recording.ts';
 import type { ClassPresence, MemberSummary } from '../../demo/live/class-presence.ts';
 import { SummaryRecords } from '../../demo/live/summary-records.ts';
 import { standing } from '../../demo/view/names.ts';
+import type { EntryRecord } from '../../toolkit/trace/records.ts';
 
 const idOf = (letter: string): NodeId => `${letter.repeat(22)}.${letter.repeat(11)}` as NodeId;
 const one = idOf('x');

@@ -1,8 +1,9 @@
 /** The phrases that name members and entries, as the lessons on the paper's figures do. See `lesson-phrases.ts`. */
-import type { MemberPicture, NodeId, Picture } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
 import { requestsAt } from '../../demo/view/client-requests.ts';
 import { standing } from '../../demo/view/names.ts';
 import { leaderOf } from '../../demo/view/timeline.ts';
+import type { MemberPicture, Picture } from '../../toolkit/trace/picture.ts';
 import { type Check, count, description, hasCuts, holdersIn, membersOf, sent, sideOf } from './lesson-facts.ts';
 import type { Played } from './played-lesson.ts';
 

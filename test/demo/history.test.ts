@@ -1,8 +1,9 @@
 /** Tests undo and redo in the visualizer, and that abandoned branches of a run are kept. */
-import type { NodeId } from 'flotilla/devtools';
-import { type ClusterRun, defaultClusterSetup } from 'flotilla/simulation';
+import type { NodeId } from 'flotilla';
 import { expect, it } from 'vitest';
 import { acted, branchesOf, doneAgain, nothingDone, type Played, takenBack } from '../../demo/lab/history.ts';
+import { defaultClusterSetup } from '../../toolkit/simulation/cluster-actions.ts';
+import type { ClusterRun } from '../../toolkit/simulation/simulated-cluster.ts';
 
 /** A run in which these members crash, each a second after the one before. */
 const after = (...members: readonly string[]): Played => {

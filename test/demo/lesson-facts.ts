@@ -1,9 +1,11 @@
 /** The queries on a played step that the checks of phrases share. */
-import type { MemberPicture, MessageRecord, NodeId, OperationRecord, Picture } from 'flotilla/devtools';
-import type { ClusterAction } from 'flotilla/simulation';
+import type { NodeId } from 'flotilla';
 import { letterOf } from '../../demo/view/names.ts';
 import type { Notation } from '../../demo/view/notation.ts';
 import { leaderOf } from '../../demo/view/timeline.ts';
+import type { ClusterAction } from '../../toolkit/simulation/cluster-actions.ts';
+import type { MemberPicture, Picture } from '../../toolkit/trace/picture.ts';
+import type { MessageRecord, OperationRecord } from '../../toolkit/trace/records.ts';
 import type { Played } from './played-lesson.ts';
 
 export const numbers: readonly string[] = [

@@ -2,7 +2,7 @@
  * What the phrases of the lessons claim, each with the check that compares it with the run. A phrase that states how
  * things are is checked on `drawn`, the picture beside it. A phrase that narrates an event is checked on the step.
  */
-import type { NodeId } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
 import { entryText } from '../../demo/view/names.ts';
 import { leaderOf } from '../../demo/view/timeline.ts';
 import { figureChecks } from './figure-phrases.ts';

@@ -1,9 +1,9 @@
 /** Tests that a lesson shows the same state at each position, regardless of the navigation that led there. */
-import { readSetup } from 'flotilla/simulation';
 import { expect, it } from 'vitest';
 import { election } from '../../demo/lessons/first-lessons.ts';
 import { LessonPlayer, type Stage } from '../../demo/lessons/lesson-player.ts';
 import { rehearse } from '../../demo/lessons/rehearsal.ts';
+import { readSetup } from '../../toolkit/simulation/cluster-actions.ts';
 
 const lesson = { ...election, steps: election.steps.slice(0, 2) };
 const scenes = rehearse(lesson);

@@ -1,8 +1,9 @@
 /** Names of members, as all views show them. */
-import { type NodeId, readTrace } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
 import { expect, test } from 'vitest';
 import { idOf } from '../../demo/live/class-presence.ts';
 import { initialsOf, letterOf, styleOf, plainName, withLetters } from '../../demo/view/names.ts';
+import { readTrace } from '../../toolkit/trace/formats/read-trace.ts';
 
 const id = (name: string): NodeId => name as NodeId;
 

@@ -1,5 +1,5 @@
 /** Tests that the lessons on the Raft paper's figures reproduce the paper's logs, servers and terms. */
-import type { NodeId, Picture } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
 import { expect, test } from 'vitest';
 import type { Lesson } from '../../demo/lessons/lesson.ts';
 import {
@@ -13,6 +13,7 @@ import {
 } from '../../demo/lessons/paper-figures.ts';
 import { rulesAt } from '../../demo/lessons/paper-rules.ts';
 import { rehearse } from '../../demo/lessons/rehearsal.ts';
+import type { Picture } from '../../toolkit/trace/picture.ts';
 
 interface End {
   readonly picture: Picture;

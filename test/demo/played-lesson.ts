@@ -1,9 +1,10 @@
 /** Plays a lesson and records what happens in each step. */
-import type { Picture, Recording } from 'flotilla/devtools';
-import type { ClusterAction } from 'flotilla/simulation';
 import type { Lesson, Step } from '../../demo/lessons/lesson.ts';
 import { rehearse, type Scene } from '../../demo/lessons/rehearsal.ts';
 import { Timeline } from '../../demo/view/timeline.ts';
+import type { ClusterAction } from '../../toolkit/simulation/cluster-actions.ts';
+import type { Picture } from '../../toolkit/trace/picture.ts';
+import type { Recording } from '../../toolkit/trace/recording.ts';
 
 /** A step of a lesson, and what happens in it. */
 export interface Played extends Scene {

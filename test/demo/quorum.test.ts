@@ -1,7 +1,8 @@
-import type { NodeId, Picture } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
 import { expect, test } from 'vitest';
 import { ClusterRecording } from '../../demo/cluster/cluster-recording.ts';
 import { isPartitioned, missingQuorum } from '../../demo/cluster/quorum.ts';
+import type { Picture } from '../../toolkit/trace/picture.ts';
 
 const ids = (letters: string): NodeId[] => letters.split('') as NodeId[];
 

@@ -1,11 +1,13 @@
 /** Tests that messages are described by the arguments and results of the Raft paper. */
-import { type MessageRecord, type NodeId, readTrace } from 'flotilla/devtools';
+import type { NodeId } from 'flotilla';
 import { expect, test } from 'vitest';
 import { snapshots } from '../../demo/lessons/first-lessons.ts';
 import type { Lesson } from '../../demo/lessons/lesson.ts';
 import { figure7 } from '../../demo/lessons/paper-figures.ts';
 import { styleOf } from '../../demo/view/names.ts';
 import { describeRpc } from '../../demo/view/rpc-fields.ts';
+import { readTrace } from '../../toolkit/trace/formats/read-trace.ts';
+import type { MessageRecord } from '../../toolkit/trace/records.ts';
 import { play } from './played-lesson.ts';
 
 function valuesOf(message: MessageRecord): Record<string, string | null> {

@@ -1,9 +1,12 @@
 /** Scripted attempts at the visualizer's tasks: correct solutions, and near misses that must not count. */
-import { type MemberPicture, type NodeId, type Picture, Recording } from 'flotilla/devtools';
-import { type ClusterAction, type ClusterRun, readSetup, SimulatedCluster } from 'flotilla/simulation';
+import type { NodeId } from 'flotilla';
 import { expect } from 'vitest';
 import { Attempt, firstAct, type Task } from '../../demo/tasks/task.ts';
 import { leaderOf } from '../../demo/view/timeline.ts';
+import { type ClusterAction, readSetup } from '../../toolkit/simulation/cluster-actions.ts';
+import { type ClusterRun, SimulatedCluster } from '../../toolkit/simulation/simulated-cluster.ts';
+import type { MemberPicture, Picture } from '../../toolkit/trace/picture.ts';
+import { Recording } from '../../toolkit/trace/recording.ts';
 
 /** The timeout of every wait, in simulated milliseconds. */
 const timeoutMs = 60_000;

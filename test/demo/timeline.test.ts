@@ -1,8 +1,10 @@
 /** Tests that the visualizer's timeline reports each event once. */
-import { type NodeId, Recording } from 'flotilla/devtools';
-import { type ClusterAction, defaultClusterSetup, readAction, SimulatedCluster } from 'flotilla/simulation';
+import type { NodeId } from 'flotilla';
 import { expect, it } from 'vitest';
 import { Timeline } from '../../demo/view/timeline.ts';
+import { type ClusterAction, defaultClusterSetup, readAction } from '../../toolkit/simulation/cluster-actions.ts';
+import { SimulatedCluster } from '../../toolkit/simulation/simulated-cluster.ts';
+import { Recording } from '../../toolkit/trace/recording.ts';
 
 /** Applies the actions to n1, the leader of term 1, and returns the timeline's headlines about n1 from 5 s onwards. */
 function toldOfLeader(...script: readonly (readonly [at: number, kind: ClusterAction['kind']])[]): readonly string[] {

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { developmentMode } from '../../../src/features/development/development-mode.ts';
 import { checkMachine } from '../../../src/machines/check-machine.ts';
-import { simulate } from '../../../toolkit/simulation/index.ts';
+import { simulate } from '../../../toolkit/simulation/simulate.ts';
 import { checkMachineHistory, openCluster, runChaos } from '../../../toolkit/testing/index.ts';
 import { cases } from '../../cases.ts';
 import { firstSeeds } from '../../pinned-seeds.ts';

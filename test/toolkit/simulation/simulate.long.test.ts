@@ -4,7 +4,8 @@
  * @module-tag full
  */
 import { describe, expect, it } from 'vitest';
-import { defineMachine, type MachineDefinition, simulate, type SimulateOptions } from 'flotilla/simulation';
+import { defineMachine, type MachineDefinition } from 'flotilla';
+import { simulate, type SimulateOptions } from '../../../toolkit/simulation/simulate.ts';
 
 interface Raffle {
   readonly tickets: readonly string[];
