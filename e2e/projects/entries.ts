@@ -14,7 +14,6 @@ await import('flotilla/machines');
 await import('flotilla/node');
 await import('flotilla/react');
 await import('flotilla/server');
-await import('flotilla/simulation');
 await import('flotilla/storage');
 await import('flotilla/testing');
 await import('flotilla/transport');

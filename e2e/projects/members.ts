@@ -5,7 +5,6 @@ import { defineMachine } from 'flotilla';
 import 'flotilla/linearizability';
 import 'flotilla/machines';
 import { LevelDatabase, openRoom } from 'flotilla/node';
-import 'flotilla/simulation';
 import 'flotilla/testing';
 import { createSignalingServer } from 'flotilla-signaling';
 

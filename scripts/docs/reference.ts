@@ -21,26 +21,6 @@ const capitalize = (word: string): string => word.replace(/^./, (letter) => lett
 /** The name of an entry's page. */
 const fileOf = (entry: string): string => entry.replace('/', '-');
 
-const hasTag = (symbol: ts.Symbol, tag: string): boolean => symbol.getJsDocTags().some(({ name }) => name === tag);
-
-/** Only the page on old releases lists deprecated names. */
-const isDeprecated = (symbol: ts.Symbol): boolean => hasTag(symbol, 'deprecated');
-
-/**
- * Whether an export keeps working, but is of no use to applications. It has a tag of its own, because the tag for
- * internal members removes a declaration, and the one for deprecated names fails users' lint.
- */
-const isKeptForCompatibility = (symbol: ts.Symbol): boolean => hasTag(symbol, 'compatibility');
-
-/** Returns the last chapter of an entry's page, which lists such exports by name only. */
-function compatibilityChapter(exported: ReadonlyMap<string, Export>): string {
-  const names = [...exported].filter(([, { symbol }]) => isKeptForCompatibility(symbol)).map(([name]) => `\`${name}\``);
-  if (names.length === 0) return '';
-  const about =
-    'These exports keep working, but an application does not need them. Your editor shows their declarations.';
-  return `\n## Kept for compatibility\n\n${about}\n\n${names.toSorted().join(', ')}\n`;
-}
-
 /** An item of the reference that has its own heading. */
 interface Section {
   readonly name: string;
@@ -73,15 +53,13 @@ class Reference {
   write(entries: ReadonlyMap<string, ReadonlyMap<string, Export>>): Map<string, string> {
     for (const [page, exported] of entries) {
       for (const [name, { symbol, isValue }] of exported) {
-        if (this.#sections.has(symbol) || isDeprecated(symbol) || isKeptForCompatibility(symbol)) continue;
+        if (this.#sections.has(symbol)) continue;
         this.#add(symbol, name, page, isValue ? 'Calls and classes' : 'Types');
       }
     }
     // Iterating over a `Map` also visits the items added during the loop.
     for (const { page, types } of this.#sections.values()) {
-      for (const type of types)
-        if (!this.#sections.has(type) && !isKeptForCompatibility(type))
-          this.#add(type, type.name, page, 'Types inside these');
+      for (const type of types) if (!this.#sections.has(type)) this.#add(type, type.name, page, 'Types inside these');
     }
     const texts = [...entries].map(([page, exported]) => {
       const own = [...this.#sections].filter(([, section]) => section.page === page);
@@ -97,7 +75,7 @@ class Reference {
         return section === undefined || section.page === page ? [] : [this.#link(section, name, page)];
       });
       const others = elsewhere.length === 0 ? '' : `## Also exported here\n\n${elsewhere.join(', ')}\n`;
-      return [page, `${chapters.join('')}${others}${compatibilityChapter(exported)}`] as const;
+      return [page, `${chapters.join('')}${others}`] as const;
     });
     return new Map(texts);
   }
@@ -120,7 +98,6 @@ class Reference {
     const isOptional = (member: ts.Symbol): number => member.flags & ts.SymbolFlags.Optional;
     const members = (type.isUnion() ? [] : this.#checker.getPropertiesOfType(type))
       .filter((member) => this.#isOurs(member) && !/^(private |#)/.test(member.declarations?.[0]?.getText() ?? ''))
-      .filter((member) => !isDeprecated(member))
       .toSorted((a, b) => isOptional(a) - isOptional(b)); // required members first
     const constructors = declarations
       .flatMap((each) => (chapter === 'Calls and classes' && ts.isClassDeclaration(each) ? [...each.members] : []))

@@ -37,8 +37,7 @@ export interface GroupEvents<State, Command, Result> {
   stopped: RaftError;
   /**
    * A Raft trace event of this tab's member: elections, votes, messages, log entries and the reasons for its decisions.
-   * The first event carries the full Raft state. Intended for tooling; `eventRecord` in `flotilla/devtools` converts an
-   * event to plain data.
+   * The first event carries the full Raft state. Intended for tooling.
    */
   trace: TraceEvent;
 }

@@ -4,7 +4,8 @@
  */
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { checkMachine, counter } from '../../src/machines/index.ts';
-import { linkAcceptance, openCluster, realTime, registers } from '../../toolkit/testing/index.ts';
+import { realTime } from '../../toolkit/testing/cluster-clients.ts';
+import { linkAcceptance, openCluster, registers } from '../../toolkit/testing/index.ts';
 import { linkHarness, memoryPair } from '../transport/link-pairs.ts';
 import type * as RealTimers from '../../toolkit/testing/real-timers.ts';
 

@@ -7,7 +7,6 @@ const entries = {
   'flotilla/devtools': () => import('../../toolkit/devtools/index.ts'),
   'flotilla/linearizability': () => import('../../toolkit/linearizability/index.ts'),
   'flotilla/machines': () => import('../../src/machines/index.ts'),
-  'flotilla/simulation': () => import('../../toolkit/simulation/index.ts'),
   'flotilla/storage': () => import('../../src/storage/key-value/index.ts'),
   'flotilla/transport': () => import('../../src/transport/custom/index.ts'),
 };

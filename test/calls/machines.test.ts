@@ -1,10 +1,12 @@
-/** Every call of `flotilla/machines`, `flotilla/simulation` and `flotilla/testing`, with arbitrary arguments. */
+/** Calls of `flotilla/machines` and `flotilla/testing`, and those that read a lab's link, with arbitrary arguments. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import type { ReducerMachine } from '../../src/machine/reducer.ts';
 import * as machines from '../../src/machines/index.ts';
-import * as simulation from '../../toolkit/simulation/index.ts';
 import { createMemoryStore } from '../../src/storage/key-value/index.ts';
+import { readAction, readSetup } from '../../toolkit/simulation/cluster-actions.ts';
+import { recordSeed } from '../../toolkit/simulation/recorded-run.ts';
+import { searchHarm } from '../../toolkit/simulation/run-search.ts';
 import * as testing from '../../toolkit/testing/index.ts';
 import { type Call, callsOf, failing, judgeCall } from './hostile.ts';
 
@@ -39,27 +41,12 @@ const ofMachines: Readonly<Record<string, Call>> = {
   },
 };
 
-const ofSimulation: typeof ofMachines = {
-  defineMachine: { right: [{ name: 'm', initial: 0, apply: () => ({ state: 0, result: 0 }) }] },
+const lab = { readAction, readSetup, recordSeed, searchHarm };
+const ofLab: typeof ofMachines = {
   readAction: { right: [{ kind: 'part', side: ['n1'] }] },
   readSetup: { right: [{ seed: 1, members: 2, latencyMs: [1, 2] }] },
   recordSeed: { right: [3, 'two-votes'] },
   searchHarm: { right: ['two-votes', 1, 2] },
-  simulate: {
-    right: [
-      {
-        machine: counter(),
-        clients: { count: 1, command: () => ({ add: 1 }) },
-        seed: 1,
-        members: 1,
-        faults: [],
-        chaosMs: 50,
-        invariant: () => null,
-        digest: String,
-        shrink: false,
-      },
-    ],
-  },
 };
 
 const harness = () => Promise.reject(new Error('no place'));
@@ -99,13 +86,27 @@ const ofTesting: typeof ofMachines = {
     ],
     isAsync: true,
   },
+  simulate: {
+    right: [
+      {
+        machine: counter(),
+        clients: { count: 1, command: () => ({ add: 1 }) },
+        seed: 1,
+        members: 1,
+        faults: [],
+        chaosMs: 50,
+        invariant: () => null,
+        digest: String,
+        shrink: false,
+      },
+    ],
+  },
   startClients: { right: [new NoCluster(), { random, count: 1, pace: new NoTime(), answered: () => undefined }] },
   storageAcceptance: { right: [harness] },
 };
 
 test.each([
   ['machines', machines, ofMachines, []],
-  ['simulation', simulation, ofSimulation, ['SimulatedCluster']],
   ['testing', testing, ofTesting, ['RaftError']],
 ])('the table of fuzzed calls covers every function of flotilla/%s', (_, entry, calls, classes) => {
   expect(callsOf({ ...entry }).map(([name]) => name)).toEqual([...classes, ...Object.keys(calls)]);
@@ -113,11 +114,9 @@ test.each([
 
 test.each([
   ...Object.entries(ofMachines).map(([name, call]) => [name, machines, call, 200] as const),
-  ...Object.entries(ofTesting).map(([name, call]) => [name, testing, call, 50] as const),
+  ...Object.entries(ofTesting).map(([name, call]) => [name, testing, call, name === 'simulate' ? 200 : 50] as const),
   // A seed takes a tenth of a second.
-  ...Object.entries(ofSimulation).map(
-    ([name, call]) => [name, simulation, call, name === 'recordSeed' ? 10 : 200] as const,
-  ),
+  ...Object.entries(ofLab).map(([name, call]) => [name, lab, call, name === 'recordSeed' ? 10 : 200] as const),
 ])(
   '%s returns a result or throws a RaftError, with any arguments',
   async (name, entry, call, numRuns) => {

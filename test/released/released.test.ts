@@ -26,7 +26,8 @@ import { decodeFrame, decodeLinkFrame, isLinkFrame } from '../../src/transport/w
 import { SimulatedCluster } from '../../toolkit/simulation/simulated-cluster.ts';
 import { Store } from '../../toolkit/testing/acceptance.ts';
 import { VirtualLocks } from '../../toolkit/testing/virtual/virtual-locks.ts';
-import { formatRecord, parseRecords } from '../../toolkit/trace/records.ts';
+import { readTrace } from '../../toolkit/trace/formats/read-trace.ts';
+import { formatRecord } from '../../toolkit/trace/records.ts';
 import { ProcessClock } from '../../toolkit/world/process-clock.ts';
 import { Tabs } from '../host/tabs.ts';
 import { decompress, extract, madeBy, releases } from './archives.ts';
@@ -219,7 +220,7 @@ describe.each(['9e36701'] as const)('data from release %s', (release) => {
 
   test('a recorded trace round-trips through parsing and formatting', () => {
     const text = new TextDecoder().decode(unpacked('trace.br'));
-    const records = parseRecords(text);
+    const { records } = readTrace(text);
     expect(records.map(formatRecord).join('\n')).toBe(text);
   });
 });

@@ -232,17 +232,9 @@ function inspectorClass(): CustomElementConstructor {
   };
 }
 
-/**
- * Registers the `<raft-inspector>` custom element, unless it is already registered. Set its `group` to use it.
- * @compatibility
- */
-export function defineInspector(): void {
-  if (customElements.get('raft-inspector') === undefined) customElements.define('raft-inspector', inspectorClass());
-}
-
 /** Creates an inspector element for a group, for example `document.body.append(inspect(group))`. */
 export function inspect(group: InspectedGroup): RaftInspector {
-  defineInspector();
+  if (customElements.get('raft-inspector') === undefined) customElements.define('raft-inspector', inspectorClass());
   const inspector = document.createElement('raft-inspector') as RaftInspector;
   inspector.group = group;
   return inspector;

@@ -20,7 +20,6 @@ export interface LinkBreaker {
 /**
  * Enables simulated network partitions in this page. Call it once, before opening a group: only connections created
  * afterwards can be cut. Cuts have no effect in a page that `flotilla/playwright` controls.
- * @compatibility
  */
 export function breakableLinks(): LinkBreaker {
   const layers: { readonly peer: string; readonly layer: FaultyLink }[] = [];

@@ -119,7 +119,6 @@ function listOf(read: Validator, max: number): Validator {
 /**
  * Validates an untrusted value as a `ClusterAction`.
  * @throws RaftError INVALID_ARGUMENT
- * @compatibility
  */
 export function readAction(given: unknown): ClusterAction {
   return orInvalid(() => {
@@ -166,10 +165,7 @@ export interface ClusterSetup {
   readonly broken: string | null;
 }
 
-/**
- * The default setup, slow enough to watch: a message takes about 200 ms, and an election a few seconds.
- * @compatibility
- */
+/** The default setup, slow enough to watch: a message takes about 200 ms, and an election a few seconds. */
 export const defaultClusterSetup: ClusterSetup = {
   seed: 1,
   members: 5,
@@ -211,7 +207,6 @@ const readSetupFields: Validator = object<ClusterSetup>(setupReaders);
 /**
  * Validates a partial `ClusterSetup` and fills in the defaults.
  * @throws RaftError INVALID_ARGUMENT
- * @compatibility
  */
 export function readSetup(given: Partial<ClusterSetup>): ClusterSetup {
   const setup: ClusterSetup = { ...defaultClusterSetup, ...readSetupFields(given, 'setup') };

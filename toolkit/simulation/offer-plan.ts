@@ -1,6 +1,6 @@
 /**
  * Decides which members of a run ask for commit offers (R28), as pages with `earlyCommit` do. Only `npm run simulate`
- * and tests draw such plans: `flotilla/simulation` keeps the paper's commit rule.
+ * and tests draw such plans: `simulate` and the visualizer keep the paper's commit rule.
  */
 import { seededRandom } from '../../src/core/random.ts';
 

@@ -153,7 +153,6 @@ function replay(run: ClusterRun): HarmfulRun | null {
  * @param seed the seed of the search; the same seed finds the same run
  * @returns the shortest run found; null if none was found in `maxRuns` runs
  * @throws RaftError INVALID_ARGUMENT
- * @compatibility
  */
 export function searchHarm(broken: string, seed: number, maxRuns = 1000): Generator<SearchProgress, HarmfulRun | null> {
   aBrokenRule(broken, 'broken');

@@ -56,7 +56,7 @@ const readOptions = object<SimulateOptions<unknown, unknown, unknown>>(
     clients: object<SimulatedClients<unknown>>({ count: integerInRange(1, 100), command: validateFunction }, 'command'),
     seed: integerInRange(0, 2 ** 32 - 1),
     members: integerInRange(1, 9),
-    faults: validator('a list of faults, as in `allFaultKinds`', (faults) =>
+    faults: validator(`a list of these faults: ${allFaultKinds.join(', ')}`, (faults) =>
       (faults as readonly FaultKind[]).every((kind) => allFaultKinds.includes(kind)),
     ),
     chaosMs: integerInRange(1, 24 * 3_600_000),

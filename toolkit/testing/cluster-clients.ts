@@ -16,7 +16,7 @@ import { realNow, realPause } from './real-timers.ts';
 export type RegisterCluster = Cluster<Registers, RegisterCommand, KeyValueOutput>;
 export type RegisterMember = ClusterMember<Registers, RegisterCommand, KeyValueOutput>;
 
-/** The time source of test clients and faults: `realTime`, or one based on a virtual cluster's `now` and `advance`. */
+/** The time source of test clients and faults: real time, or one based on a virtual cluster's `now` and `advance`. */
 export interface Pace {
   /** Returns a monotonic time in milliseconds. */
   readonly now: () => number;
@@ -38,7 +38,7 @@ export interface ClusterClientsOptions {
   readonly random: Random;
   /** The number of concurrent clients, each of which runs one operation at a time. Default: 4. */
   readonly count?: number;
-  /** The time source. Default: `realTime`. */
+  /** The time source. Default: real time. */
   readonly pace?: Pace;
   /** Called each time an operation completes. */
   readonly answered?: () => void;

@@ -1,13 +1,20 @@
 /**
- * `flotilla/testing`: in-memory clusters with virtual time and fault injection for unit tests, and acceptance suites
- * for custom storage and link implementations.
+ * `flotilla/testing`: in-memory clusters with virtual time and fault injection for unit tests, the simulator for a
+ * machine of your own, and acceptance suites for custom storage and link implementations.
  */
 import { compareTablesByRows } from './table-equality.ts';
 
 export type { Cluster, ClusterMember, Fault } from './cluster.ts';
 export { openCluster, type VirtualCluster, type VirtualClusterOptions } from './virtual/virtual-cluster.ts';
-export { type Pace, realTime, type RegisterCluster, startClients } from './cluster-clients.ts';
+export { type Pace, type RegisterCluster, startClients } from './cluster-clients.ts';
 export { registers } from '../simulation/clients/register-machine.ts';
+export {
+  type SimulatedClients,
+  simulate,
+  type SimulateOptions,
+  type SimulationReport,
+} from '../simulation/simulate.ts';
+export type { FaultKind } from '../simulation/faults/fault-kinds.ts';
 export { type ClusterFault, clusterFaults, restore } from './faults.ts';
 export { type ChaosReport, runChaos } from './chaos.ts';
 export type { ActionChaosOptions, ActionChaosReport } from './machine-chaos/action-chaos.ts';

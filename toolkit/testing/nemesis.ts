@@ -28,7 +28,7 @@ export interface NemesisOptions {
   readonly durationMs: number;
   /** The faults to choose from. Default: all of `clusterFaults`, interleaved with targeted leader changes. */
   readonly faults?: readonly ClusterFault[];
-  /** The time source. Default: `realTime`. */
+  /** The time source. Default: real time. */
   readonly pace?: Pace;
   /** Receives a line with the seed, and one with any faults that could not matter. For example `console.log`. */
   readonly print: (line: string) => void;

@@ -79,7 +79,7 @@ export interface ScenarioOptions {
    * out.
    */
   readonly faultMs?: number;
-  /** The time source. Default: `realTime`. */
+  /** The time source. Default: real time. */
   readonly pace?: Pace;
 }
 

@@ -327,10 +327,7 @@ const explainers: { readonly [Name in RuleName]: Explainer<Name> } = {
   },
 };
 
-/**
- * Explains the evaluation of a safety rule in a sentence, and cites the rule's source.
- * @compatibility
- */
+/** Explains the evaluation of a safety rule in a sentence, and cites the rule's source. */
 export function explain({ rule, operands, verdict }: Decision): Explanation {
   const { source, tell } = explainers[rule] as {
     readonly source: string;
@@ -379,7 +376,6 @@ export interface ExplainedDecision extends Explanation {
  * Explains the most recent decisions in `records`, newest first. Consecutive identical explanations are merged.
  * @param count the maximum number of results
  * @param isNews selects the decisions to include, since most are repeated on every heartbeat
- * @compatibility
  */
 export function newestDecisions(
   records: readonly TraceRecord[],

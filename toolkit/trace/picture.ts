@@ -85,18 +85,12 @@ function newMember(id: NodeId): MemberPicture {
   };
 }
 
-/**
- * Returns the last index of a log.
- * @compatibility
- */
+/** Returns the last index of a log. */
 export function lastOf({ start, entries }: LogPicture): Index {
   return start.index + entries.length;
 }
 
-/**
- * Returns the term of the entry at `index`, which can be the log's start; undefined outside the log.
- * @compatibility
- */
+/** Returns the term of the entry at `index`, which can be the log's start; undefined outside the log. */
 export function termIn({ start, entries }: LogPicture, index: Index): Term | undefined {
   return index === start.index ? start.term : entries[index - start.index - 1]?.term;
 }
@@ -113,10 +107,7 @@ export function draw(picture: Picture, record: TraceRecord): Picture {
   return { ...picture, members: new Map(picture.members).set(record.node, after) };
 }
 
-/**
- * Returns the key in `Picture.links` for the network path from one member to another.
- * @compatibility
- */
+/** Returns the key in `Picture.links` for the network path from one member to another. */
 export function pathOf(from: NodeId, to: NodeId): string {
   return `${from} ${to}`;
 }

@@ -108,10 +108,7 @@ export function countWhile<Item>(list: readonly Item[], holds: (item: Item) => b
   return low;
 }
 
-/**
- * Infers flight records for a trace that has none, by pairing the send and receive events of each message.
- * @compatibility
- */
+/** Infers flight records for a trace that has none, by pairing the send and receive events of each message. */
 export function flightsOf(records: readonly TraceRecord[]): FlightRecord[] {
   const sent = new Map<string, { readonly at: number; readonly msg: MessageRecord }[]>();
   const flights: FlightRecord[] = [];

@@ -126,7 +126,6 @@ export type TextOf = (entry: Entry) => string | undefined;
  * Converts a trace event of the Raft core into a record.
  * @param at milliseconds since the start of the run
  * @param textOf formats an entry's command for display
- * @compatibility
  */
 export function eventRecord(event: TraceEvent, at: number, textOf: TextOf = () => undefined): EventRecord {
   const { node, name, state, role, last, conf, learners, leader, timer, ...detail } = event;
@@ -211,36 +210,7 @@ export function messageRecord(message: {
 /**
  * Serializes a record as one line of JSON.
  * @param sequence the record's number in the run, starting at 1
- * @compatibility
  */
 export function formatRecord(record: TraceRecord, sequence: number): string {
   return JSON.stringify({ seq: sequence, ...record });
-}
-
-/**
- * Parses JSON Lines written by `formatRecord`, such as the trace of a simulation or of a failed browser test, and
- * returns the records sorted by time.
- * @throws Error that identifies the first invalid line
- * @compatibility
- */
-export function parseRecords(text: string): TraceRecord[] {
-  const records: TraceRecord[] = [];
-  for (const [place, line] of text.split('\n').entries()) {
-    if (line.trim() === '') continue;
-    let record: unknown;
-    try {
-      record = JSON.parse(line);
-    } catch {
-      throw new Error(`line ${place + 1} is not valid JSON`);
-    }
-    if (!isRecord(record))
-      throw new Error(`line ${place + 1} must be an object with a numeric "at" and a string "name"`);
-    records.push(record);
-  }
-  return records.sort((one, other) => one.at - other.at);
-}
-
-function isRecord(given: unknown): given is TraceRecord {
-  if (typeof given !== 'object' || given === null || !('at' in given) || !('name' in given)) return false;
-  return Number.isFinite(given.at) && typeof given.name === 'string';
 }

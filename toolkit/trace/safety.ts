@@ -112,7 +112,6 @@ export class SafetyJudge {
 /**
  * Checks the trace of any Raft implementation for two leaders in one term, two votes by one member in one term, a term
  * or commit index that decreases, and committed entries with the same index but different terms.
- * @compatibility
  */
 export class TraceSafety {
   /**

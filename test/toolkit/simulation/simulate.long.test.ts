@@ -5,7 +5,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { defineMachine, type MachineDefinition } from 'flotilla';
-import { simulate, type SimulateOptions } from '../../../toolkit/simulation/simulate.ts';
+import { simulate, type SimulateOptions } from 'flotilla/testing';
 
 interface Raffle {
   readonly tickets: readonly string[];

@@ -29,7 +29,7 @@ export type ProbeCounts = Map<Probe, number>;
 
 /**
  * The probes of runs with commit offers: a follower commits first with a quorum (R28), or a learner with only a server
- * (W9). They are not in `probes`, which is public and lists what `simulate` can reach.
+ * (W9). They are not in `probes`, which lists what `simulate` can reach.
  */
 export const earlyCommitProbes = ['early-commit', 'early-commit-by-learner'] as const;
 

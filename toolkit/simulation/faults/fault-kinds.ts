@@ -15,7 +15,7 @@ export interface FaultKindInfo {
   readonly weight: number;
 }
 
-/** A kind of fault that the simulator can inject. `faultKinds` describes each. */
+/** A kind of fault that the simulator can inject. docs/internals/simulation.md describes each. */
 export type FaultKind =
   | 'loss'
   | 'delay'
@@ -76,10 +76,7 @@ export type FaultKind =
   | 'leaked-link'
   | 'abdicate';
 
-/**
- * All kinds of fault, in the order in which they are chosen and reported.
- * @compatibility
- */
+/** All kinds of fault, in the order in which they are chosen and reported. */
 export const faultKinds: Readonly<Record<FaultKind, FaultKindInfo>> = {
   loss: { category: 'network', what: 'messages are lost', weight: 2 },
   delay: { category: 'network', what: 'messages take long, some very long', weight: 2 },
@@ -145,10 +142,7 @@ export const faultKinds: Readonly<Record<FaultKind, FaultKindInfo>> = {
   abdicate: { category: 'people', what: 'the owners transfer ownership to a user who never returns', weight: 1 },
 };
 
-/**
- * The names of all kinds of fault.
- * @compatibility
- */
+/** The names of all kinds of fault. */
 export const allFaultKinds: readonly FaultKind[] = Object.keys(faultKinds) as FaultKind[];
 
 /** Returns whether a kind of fault tests access control, and so needs a machine that defines `may`. */

@@ -29,7 +29,7 @@ export interface MachineChaosOptions<State, Command, Result> extends Omit<Nemesi
    * must be synchronous. If it returns false or throws, `runChaos` fails with the seed, the command and the state.
    */
   readonly invariant?: (state: NoInfer<State>) => unknown;
-  /** The time source. Default: virtual time in memory, and otherwise `realTime`. */
+  /** The time source. Default: virtual time in memory, and otherwise real time. */
   readonly pace?: Pace;
   /** Receives a line with the seed before the first fault. Default: `console.log`. */
   readonly print?: (line: string) => void;

@@ -4,14 +4,12 @@ import { decodeText } from '../../../signaling-server/operations/text-encoding.t
 /**
  * The largest total size of a trace's files that `loadTraceFiles` accepts, in megabytes (1,000,000 bytes). The
  * records that `readTrace` returns can need many times that in memory.
- * @compatibility
  */
-export const maxTraceMegabytes = 50 as number;
+export const maxTraceMegabytes = 50;
 
 /**
  * Reads files as text for `readTrace`. Accepts UTF-8, UTF-16 and Windows-1252.
  * @throws Error if a file cannot be read, or, before reading any, if their sizes exceed `maxTraceMegabytes` in total
- * @compatibility
  */
 export async function loadTraceFiles(
   files: readonly { readonly name: string; readonly size: number; arrayBuffer(): Promise<ArrayBuffer> }[],
