@@ -114,7 +114,7 @@ function readIceServers(file: string): readonly IceServer[] {
     return iceServers;
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new RaftError('INVALID_ARGUMENT', `--ice-servers cannot be read: ${reason}`, { cause });
+    throw new RaftError('INVALID_ARGUMENT', `--ice-servers cannot be read from ${file}: ${reason}`, { cause });
   }
 }
 

@@ -8,7 +8,7 @@ import { deploy } from '../../toolkit/bin/deploy/deploy.ts';
 import { buildSteps } from '../../toolkit/bin/deploy/project-steps.ts';
 import { targetOf } from '../../toolkit/bin/deploy/wrangler-target.ts';
 import { startSite } from '../vite/releases/loopback-site.ts';
-import { type Files, ProjectFolder } from '../vite/releases/project-folder.ts';
+import { type Files, inUtf16, ProjectFolder } from '../vite/releases/project-folder.ts';
 
 const modules = resolve('node_modules');
 const record = 'flotilla-sites.json';
@@ -188,6 +188,24 @@ test.each<[Files, string[], number]>([
 
 test('releases nothing if Wrangler could not read its configuration', async () => {
   expect(await run(enterProject({ 'wrangler.jsonc': '{\n"name" }' }))).toMatchObject(refused('in line 2'));
+});
+
+test('reads a package.json with a byte order mark', () => {
+  enterProject({ 'package.json': '\uFEFF{ "scripts": { "build": "make" } }\r\n', 'wrangler.jsonc': '{}' });
+  expect(buildSteps([], {})).toEqual([['npm', 'run', 'build']]);
+});
+
+test('names a package.json that is invalid', async () => {
+  expect(await run(enterProject({ 'package.json': '{ "type": }' }))).toMatchObject(refused('package.json is invalid'));
+});
+
+test('refuses a .env in UTF-16 only if it selects the environment, which Wrangler would miss', async () => {
+  const project = enterProject();
+  project.write({ '.env': inUtf16('OTHER=a') });
+  expect(targetOf([], {})).toBe('default');
+  project.write({ '.env': inUtf16('CLOUDFLARE_ENV=a') });
+  expect(targetOf([], { CLOUDFLARE_ENV: 'b' })).toBe('--env b');
+  expect(await run(project)).toMatchObject(refused('Save .env as UTF-8'));
 });
 
 test.each<[Files, string[], Variables, string]>([

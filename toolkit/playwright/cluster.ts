@@ -266,7 +266,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
   async #signIn(member: Member<State, Command, Result>, page: Page, to: PageAddress): Promise<void> {
     if (this.#options.storageState !== true) return;
     const { contextOptions, warn } = this.#surroundings;
-    const state = await readStorageState(contextOptions?.storageState);
+    const state = readStorageState(contextOptions?.storageState);
     for (const part of omittedParts(state)) warn?.(`the \`${part}\` of \`storageState\` does not apply to members`);
     const url = this.#applicationUrl(to);
     await reportedAs(page, null, () => applyStorageState(page, state, url, this.#urlOf(member, url)));

@@ -1,6 +1,6 @@
 /** Copies a Playwright `storageState`, such as a saved sign-in, to the origin of a member. */
-import { readFile } from 'node:fs/promises';
 import type { BrowserContextOptions, Page } from 'playwright';
+import { readJson } from '../../src/vite/releases/saved-files.ts';
 
 export type StorageState = Exclude<BrowserContextOptions['storageState'], string | undefined>;
 
@@ -9,8 +9,8 @@ export function isEmptyState(given: BrowserContextOptions['storageState']): bool
   return given === undefined || (typeof given !== 'string' && given.cookies.length + given.origins.length === 0);
 }
 
-export async function readStorageState(given: BrowserContextOptions['storageState']): Promise<StorageState> {
-  const state = typeof given === 'string' ? (JSON.parse(await readFile(given, 'utf8')) as StorageState) : given;
+export function readStorageState(given: BrowserContextOptions['storageState']): StorageState {
+  const state = typeof given === 'string' ? (readJson(given) as StorageState) : given;
   return { cookies: [], origins: [], ...state };
 }
 

@@ -6,8 +6,9 @@ import type { Binding, Linker } from './linker.ts';
 import type { ReachedCode } from './reached-code.ts';
 import { boundBy, declaredBy, defers, isFunction, isMember, memberOf } from './references.ts';
 import { shown } from './refusal.ts';
+import { readCode } from './saved-files.ts';
 import type { SourceModule } from './source-module.ts';
-import { child, children, descendants, isScript, nameOf, type Node, parseScript, readText } from './syntax.ts';
+import { child, children, descendants, isScript, nameOf, type Node, parseScript } from './syntax.ts';
 import { type Part, topLevelOf } from './top-level.ts';
 
 /** The calls through which a search has entered functions. They supply the arguments. */
@@ -64,7 +65,7 @@ function returnedBy(callee: Node): Node[] {
 /** Returns each part's syntax in the file as it is written. A module's `text` can lack lines of it. */
 function writtenSources(linker: Linker, module: SourceModule): Map<Part, Node> {
   const { path } = module;
-  const written = isScript(path) ? topLevelOf({ ...module, program: parseScript(readText(path), path) }).parts : [];
+  const written = isScript(path) ? topLevelOf({ ...module, program: parseScript(readCode(path), path) }).parts : [];
   const byNames = new Map<string, Node[]>();
   for (const { names, source } of written) byNames.set(names.join(), [...(byNames.get(names.join()) ?? []), source]);
   return new Map(linker.partsIn(module).map((part) => [part, byNames.get(part.names.join())?.shift() ?? part.source]));

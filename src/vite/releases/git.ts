@@ -5,17 +5,15 @@ import { basename, dirname } from 'node:path';
 import { pathFrom } from './refusal.ts';
 
 /** Runs a command on a path, which may have been deleted. Returns the output; null if the command failed. */
-function git(path: string, ...args: readonly string[]): string | null {
+function gitBytes(path: string, ...args: readonly string[]): Buffer | null {
   let cwd = dirname(path);
   while (!existsSync(cwd)) cwd = dirname(cwd);
   const all = ['--literal-pathspecs', '--no-optional-locks', '-c', 'log.follow=false', ...args];
-  const { status, stdout } = spawnSync('git', [...all, '--', pathFrom(cwd, path)], {
-    cwd,
-    encoding: 'utf8',
-    maxBuffer: Infinity,
-  });
+  const { status, stdout } = spawnSync('git', [...all, '--', pathFrom(cwd, path)], { cwd, maxBuffer: Infinity });
   return status === 0 ? stdout : null;
 }
+
+const git = (path: string, ...args: readonly string[]): string | null => gitBytes(path, ...args)?.toString() ?? null;
 
 /** Returns the releases in the history of the current commit, each with the commit that first added it. */
 export function committedReleases(folder: string): ReadonlyMap<string, string> {
@@ -47,9 +45,9 @@ export const isShallow = (folder: string): boolean =>
   git(folder, 'rev-parse', '--is-shallow-repository')?.startsWith('true') === true;
 
 /** Returns the newest content of a file on any branch, also if it was deleted since; null if no commit has it. */
-export function lastCommittedText(file: string): string | null {
+export function lastCommittedBytes(file: string): Uint8Array | null {
   const commit = git(file, 'log', '--all', '--full-history', '-1', '--diff-filter=AM', '--format=%H')?.trim();
-  return commit ? git(file, 'show', `${commit}:./${basename(file)}`) : null;
+  return commit ? gitBytes(file, 'show', `${commit}:./${basename(file)}`) : null;
 }
 
 /** Returns whether the checkout knows a branch, its own or a remote's. */

@@ -5,7 +5,7 @@ import { committedReleases } from './git.ts';
 import { indexFiles } from './index-file.ts';
 import { reasonOf, Refusal, releaseCommand, shown } from './refusal.ts';
 import { idsIn, isId, readRelease, type Release, UnknownFormat } from './release.ts';
-import { readText } from './syntax.ts';
+import { readText } from './saved-files.ts';
 
 export interface History {
   /** Parents first. */

@@ -3,9 +3,10 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { canonicalCode } from './canonical-code.ts';
 import { fingerprintOf, type Release } from './release.ts';
+import { readText } from './saved-files.ts';
 import { indexMark } from './settings.ts';
 import { quoted } from './source-module.ts';
-import { isTypeScript, parseScript, readText } from './syntax.ts';
+import { isTypeScript, parseScript } from './syntax.ts';
 
 /**
  * Keeps compilers and linters away from a file that nobody may correct. Oxlint obeys ESLint's comment.

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { digestOf, sortedEntries } from './digest.ts';
 import { type PackageManager, packageManagerOf, refusePlugAndPlay } from './package-manager.ts';
 import { Refusal, releaseCommand } from './refusal.ts';
-import { readText } from './syntax.ts';
+import { readCode, readJson } from './saved-files.ts';
 
 export interface PackageRecord {
   /** The name in the registry, which differs from the imported one for the application's own aliases. */
@@ -47,7 +47,7 @@ export function findPackage(name: string, from: string): string | null {
   return dirname(from) === from ? null : findPackage(name, dirname(from));
 }
 
-const manifestOf = (folder: string): Manifest => JSON.parse(readText(join(folder, 'package.json'))) as Manifest;
+const manifestOf = (folder: string): Manifest => readJson(join(folder, 'package.json')) as Manifest;
 
 /** Leaves out optional packages, which differ between systems, and those that are not part of a reducer. */
 function dependenciesOf(manifest: Manifest): string[] {
@@ -65,7 +65,7 @@ function hashFiles(folder: string): string[] {
     const path = join(folder, entry.name);
     if (/^(\.|node_modules$|package\.json$)/.test(entry.name)) return [];
     if (entry.isDirectory()) return hashFiles(path);
-    return /(?<!\.d)\.([cm]?[jt]s|json|wasm)$/.test(entry.name) ? digestOf(readText(path)) : [];
+    return /(?<!\.d)\.([cm]?[jt]s|json|wasm)$/.test(entry.name) ? digestOf(readCode(path)) : [];
   });
 }
 

@@ -9,7 +9,7 @@ import { digestOf, sortedEntries } from './digest.ts';
 import { type ModuleGraph, type Resolver, traceModules } from './module-graph.ts';
 import { aliasOf, digestOfPackage, packageNameOf, type PackageRecord } from './packages.ts';
 import { Refusal, shown } from './refusal.ts';
-import { readText } from './syntax.ts';
+import { readJson } from './saved-files.ts';
 
 /** The content of `release.json`. */
 export interface ReleaseRecord {
@@ -86,7 +86,7 @@ function frozenResolver(record: ReleaseRecord, folder: string, packageImports: S
 /** Reads one file of a release, with what it imports from its folder. */
 export function traceReleased(path: string): Promise<ModuleGraph> {
   const folder = dirname(path);
-  const record = JSON.parse(readText(join(folder, recordFile))) as ReleaseRecord;
+  const record = readJson(join(folder, recordFile)) as ReleaseRecord;
   return traceModules(path, frozenResolver(record, folder, new Set()));
 }
 
@@ -98,7 +98,7 @@ export class UnknownFormat extends Refusal {}
  * @throws Error if the folder is damaged
  */
 export async function readRelease(folder: string): Promise<Release> {
-  const record = JSON.parse(readText(join(folder, recordFile))) as ReleaseRecord;
+  const record = readJson(join(folder, recordFile)) as ReleaseRecord;
   if (record.format > releaseFormat) {
     throw new UnknownFormat(`A newer Flotilla has made the release ${basename(folder)}. Install that version again.`);
   }

@@ -2,7 +2,8 @@
 import { dirname, join } from 'node:path';
 import { findPackage, packageNameOf } from './packages.ts';
 import { defers, isFunction, memberOf } from './references.ts';
-import { child, children, descendants, nameOf, type Node, readText } from './syntax.ts';
+import { readJson } from './saved-files.ts';
+import { child, children, descendants, nameOf, type Node } from './syntax.ts';
 
 /** `reads` looks into values, which is harmless unless that runs a getter or a conversion. */
 export type Effect = 'none' | 'reads' | 'any';
@@ -102,6 +103,6 @@ const viewLibraries = oneOf('react|react-dom|preact|vue|svelte');
 export function isFreeOfSideEffects(specifier: string, importer: string): boolean {
   const folder = findPackage(packageNameOf(specifier) ?? specifier, dirname(importer));
   if (folder === null) return false;
-  const manifest = JSON.parse(readText(join(folder, 'package.json'))) as { name: string; sideEffects?: unknown };
+  const manifest = readJson(join(folder, 'package.json')) as { name: string; sideEffects?: unknown };
   return manifest.sideEffects === false || viewLibraries.test(manifest.name);
 }

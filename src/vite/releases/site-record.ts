@@ -5,31 +5,32 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { sortedEntries } from './digest.ts';
-import { lastCommittedText } from './git.ts';
-import { reasonOf, Refusal, shown } from './refusal.ts';
+import { lastCommittedBytes } from './git.ts';
+import { Refusal, shown } from './refusal.ts';
+import { readJson } from './saved-files.ts';
 import { isSiteUrl, type ViteConfig } from './settings.ts';
-import { readText } from './syntax.ts';
 
 export const defaultTarget = 'default';
 
 export const siteRecordOf = ({ configFile, root }: Pick<ViteConfig, 'configFile' | 'root'>): string =>
   join(configFile === undefined ? root : dirname(configFile), 'flotilla-sites.json');
 
+const isSiteRecord = (value: unknown): value is Readonly<Record<string, string>> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value) && Object.values(value).every(isSiteUrl);
+
 /**
  * Returns the URLs by target. A checkout from before the first deployment lacks the file, so Git is asked for it.
  * @throws Refusal
  */
 export function recordedSites(file: string): Readonly<Record<string, string>> {
-  try {
-    const sites = JSON.parse(existsSync(file) ? readText(file) : (lastCommittedText(file) ?? '{}')) as object;
-    if (Array.isArray(sites) || !Object.values(sites).every(isSiteUrl)) throw new Error('it is no object of URLs');
-    return sites as Record<string, string>;
-  } catch (error) {
-    throw new Refusal(
-      `${shown(file)} is invalid: ${reasonOf(error)}.`,
-      `Correct it, as in { "${defaultTarget}": "https://example.com" }.`,
-    );
-  }
+  const bytes = existsSync(file) ? undefined : lastCommittedBytes(file);
+  if (bytes === null) return {};
+  const sites = readJson(file, { bytes });
+  if (isSiteRecord(sites)) return sites;
+  throw new Refusal(
+    `${shown(file)} is invalid: it is no object of URLs.`,
+    `Correct it, as in { "${defaultTarget}": "https://example.com" }.`,
+  );
 }
 
 /** Returns whether the file has changed. */

@@ -1,6 +1,6 @@
 /** One file of an application's rules, as a release sees it. */
 import { type CanonicalCode, canonicalCode } from './canonical-code.ts';
-import { reasonOf, Refusal, shown } from './refusal.ts';
+import { readCode, readJson, readText } from './saved-files.ts';
 import {
   applyEdits,
   child,
@@ -11,7 +11,6 @@ import {
   nameOf,
   type Node,
   parseScript,
-  readText,
 } from './syntax.ts';
 
 export interface SourceModule {
@@ -53,19 +52,15 @@ function unwrapMachines(program: Node): Edit[] {
   });
 }
 
-function readJson(path: string): SourceModule {
-  const text = readText(path);
-  try {
-    const data = { type: 'Json', start: 0, end: 0, value: JSON.stringify(JSON.parse(text)) };
-    return { path, text, program: parseScript('', path), code: { statements: [data], links: [] }, specifiers: [] };
-  } catch (error) {
-    throw new Refusal(`${shown(path)} is not valid JSON: ${reasonOf(error)}. Correct it, and try again.`);
-  }
+function readJsonModule(path: string): SourceModule {
+  const data = { type: 'Json', start: 0, end: 0, value: JSON.stringify(readJson(path)) };
+  const code = { statements: [data], links: [] };
+  return { path, text: readText(path), program: parseScript('', path), code, specifiers: [] };
 }
 
 /** @throws Refusal for a syntax error */
 export function readModule(path: string): SourceModule {
-  return isScript(path) ? parseModule(readText(path).replace(/^#!.*/, ''), path) : readJson(path);
+  return isScript(path) ? parseModule(readCode(path).replace(/^#!.*/, ''), path) : readJsonModule(path);
 }
 
 /** @throws Refusal for a syntax error */

@@ -2,7 +2,6 @@
  * Parses the modules of an application's rules. The parser is part of this package, because a fingerprint must not
  * depend on the project's version of Vite or TypeScript, and a production server has neither.
  */
-import { readFileSync } from 'node:fs';
 import { parse, type ParserPlugin } from '@babel/parser';
 import { reasonOf, Refusal, shown } from './refusal.ts';
 
@@ -23,13 +22,6 @@ export interface Edit {
 
 export const isScript = (path: string): boolean => /\.(m?[jt]s|[jt]sx)$/.test(path);
 export const isTypeScript = (path: string): boolean => /\.(m?ts|tsx)$/.test(path);
-
-/** Reads a file without what differs between systems: a byte order mark, and the kind of line ending. */
-export function readText(path: string): string {
-  return readFileSync(path, 'utf8')
-    .replace(/^\uFEFF/, '')
-    .replaceAll(/\r\n?/g, '\n');
-}
 
 /** @throws Refusal for a syntax error */
 export function parseScript(text: string, path: string): Node {

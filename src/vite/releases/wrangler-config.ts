@@ -1,10 +1,10 @@
 /** Reads Wrangler's command line and configuration, the latter with the parsers that Wrangler uses. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parse as parseJsonc, type ParseError, printParseErrorCode } from 'jsonc-parser';
 import { parse as parseToml } from 'smol-toml';
-import { reasonOf, Refusal, shown } from './refusal.ts';
+import { readJson } from './saved-files.ts';
 
 /** The arguments that decide what Wrangler publishes where. */
 export interface WranglerArguments {
@@ -50,22 +50,20 @@ export function parseWranglerArguments(words: readonly string[]): WranglerArgume
   return parsed;
 }
 
+function parseWithComments(text: string): unknown {
+  const errors: ParseError[] = [];
+  const content: unknown = parseJsonc(text, errors, { allowTrailingComma: true, allowEmptyContent: true });
+  const [first] = errors;
+  if (first === undefined) return content ?? {};
+  throw new Error(`${printParseErrorCode(first.error)} in line ${text.slice(0, first.offset).split('\n').length}`);
+}
+
 /**
  * Reads TOML, or JSON with comments.
  * @throws Refusal
  */
 export function readConfigFile(file: string): object {
-  try {
-    const text = readFileSync(file, 'utf8').replace(/^\uFEFF/, '');
-    if (file.endsWith('.toml')) return parseToml(text);
-    const errors: ParseError[] = [];
-    const content = parseJsonc(text, errors, { allowTrailingComma: true, allowEmptyContent: true }) as object | null;
-    const [first] = errors;
-    if (first === undefined) return content ?? {};
-    throw new Error(`${printParseErrorCode(first.error)} in line ${text.slice(0, first.offset).split('\n').length}`);
-  } catch (error) {
-    throw new Refusal(`${shown(file)} is invalid: ${reasonOf(error)}`);
-  }
+  return readJson(file, { parse: file.endsWith('.toml') ? parseToml : parseWithComments }) as object;
 }
 
 function findUpwards(folder: string, name: string): string | undefined {

@@ -1,9 +1,9 @@
 /** What the release tool refuses to write or to delete. */
 import { existsSync, readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { readText } from '../../../src/vite/releases/saved-files.ts';
 import { refuseForeignIndex, removeScratch, writeRelease } from '../../../toolkit/bin/release/folder-writes.ts';
 import type { FrozenFiles } from '../../../toolkit/bin/release/frozen-files.ts';
-import { readText } from '../../../src/vite/releases/syntax.ts';
 import { FrozenProject } from '../../vite/releases/frozen-project.ts';
 
 const rules = { 'src/rules.ts': 'export const machine = 0;' };

@@ -7,6 +7,7 @@ import { commitState } from '../../../src/vite/releases/git.ts';
 import { readHistory } from '../../../src/vite/releases/history.ts';
 import { renameImports } from '../../../toolkit/bin/release/folder-writes.ts';
 import { FrozenProject } from './frozen-project.ts';
+import { inUtf16 } from './project-folder.ts';
 
 const files = {
   'src/rules.ts': `import { most } from 'limits';\nimport { least } from './least.ts';\nexport const machine = [least, most];\n`,
@@ -120,6 +121,8 @@ describe('the folder of a release', () => {
     project.git('revert', '--no-edit', 'HEAD');
     await expect(project.check()).rejects.toThrow(`${second} was deleted`);
     project.write({ 'releases/never-deployed.txt': `\uFEFF${second}\r\n` });
+    expect(await project.check()).toBe(id);
+    project.write({ 'releases/never-deployed.txt': inUtf16(second) });
     expect(await project.check()).toBe(id);
   });
 

@@ -40,6 +40,17 @@ test('the fingerprint of a source never changes, because folders and groups stor
   expect([first, second]).toEqual(['1001-28d1845bea', '1002-711f5f7f69']);
 });
 
+test('the fingerprint of files that are not UTF-8 never changes either', async () => {
+  const project = new FrozenProject();
+  project.install('limits', { version: '1.0.0' }, 'export default 3;');
+  project.write({
+    'src/rules.ts': Buffer.from("'\0'; import most from 'limits'; export const machine = [most, 'é'];", 'latin1'),
+    'node_modules/limits/most.wasm': Buffer.from('\0asm\x01\0\0\0\xe9\r\n', 'latin1'),
+    'node_modules/limits/names.json': Buffer.from('\uFEFF["é"]', 'utf16le'),
+  });
+  expect(await project.freeze()).toBe('1001-edf966b3b4');
+});
+
 describe('keeps the fingerprint', () => {
   test.each([
     ['with other line endings and a byte order mark', (text: string) => `\uFEFF${text.replaceAll('\n', '\r\n')}`],

@@ -7,7 +7,7 @@ import { checkSite, liveSites, releaseListOf, type SiteConfig } from '../../../s
 import { listUrl } from '../../../src/vite/releases/release-list.ts';
 import { siteIn, targetOf } from '../../../toolkit/bin/deploy/wrangler-target.ts';
 import { startSite } from './loopback-site.ts';
-import { ProjectFolder } from './project-folder.ts';
+import { inUtf16, ProjectFolder } from './project-folder.ts';
 
 const own = '1001-aaaaaaaaaa';
 const other = '1002-bbbbbbbbbb';
@@ -144,11 +144,23 @@ test('an empty folder is no release, and a list with other ids is no list', asyn
   await expect(check(answer(200, '{ "errors": ["busy"] }'))).rejects.toThrow('could not be read');
 });
 
+test.each([
+  ['with a byte order mark', (text: string) => `\uFEFF${text}`],
+  ['in UTF-16', inUtf16],
+])('reads a record %s, also from Git', (_, save) => {
+  const project = released();
+  project.write({ 'flotilla-sites.json': save('{ "default": "https://a.example" }') });
+  expect(liveSites(configOf(project), {})).toEqual(['https://a.example']);
+  project.commit();
+  project.remove('flotilla-sites.json');
+  expect(liveSites(configOf(project), {})).toEqual(['https://a.example']);
+});
+
 test('checks the configured site instead of an outdated record, and refuses a record without URLs', () => {
   const project = released();
   project.write({ 'flotilla-sites.json': '{ "default": "https://old.example" }' });
   expect(liveSites(configOf(project, 'https://new.example'), {})).toEqual(['https://new.example']);
-  for (const record of ['["https://a.example"]', '{ "default": null }']) {
+  for (const record of ['["https://a.example"]', '{ "default": null }', 'null', '']) {
     project.write({ 'flotilla-sites.json': record });
     expect(() => liveSites(configOf(project), {})).toThrow('is invalid');
   }

@@ -8,6 +8,9 @@ import { temporaryFolder } from '../../server/hosting/fixture.ts';
 
 export type Files = Readonly<Record<string, string>>;
 
+/** Encodes a text as `>` does in Windows PowerShell. */
+export const inUtf16 = (text: string): Buffer => Buffer.from(`\uFEFF${text}\r\n`, 'utf16le');
+
 export class ProjectFolder {
   readonly root: string;
 
@@ -37,7 +40,7 @@ export class ProjectFolder {
     return readFileSync(this.at(path), 'utf8');
   }
 
-  write(files: Files): void {
+  write(files: Readonly<Record<string, string | Uint8Array>>): void {
     for (const [path, text] of Object.entries(files)) {
       mkdirSync(dirname(this.at(path)), { recursive: true });
       writeFileSync(this.at(path), text);

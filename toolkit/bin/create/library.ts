@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { readJson } from '../../../src/vite/releases/saved-files.ts';
 
 /** The contents of files, by their relative paths with forward slashes. */
 export type Files = ReadonlyMap<string, Buffer | string>;
@@ -74,7 +75,7 @@ function copy(from: string, to: string): void {
  * scripts, and would record pnpm's hard links, which npm skips when it installs.
  */
 function stage(library: string, staging: string): void {
-  const manifest = JSON.parse(readFileSync(join(library, 'package.json'), 'utf8')) as { readonly files: string[] };
+  const manifest = readJson(join(library, 'package.json')) as { readonly files: string[] };
   const included = manifest.files.filter((pattern) => !pattern.startsWith('!'));
   const paths = included.map((pattern) => pattern.replace(/\/\*.*/, ''));
   for (const path of [...paths, 'README.md', 'LICENSE']) copy(join(library, path), join(staging, path));

@@ -5,9 +5,9 @@
  * evidence, it must identify the registry, and every doubt gives null.
  */
 import { exec } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { readJson, readText } from '../../../src/vite/releases/saved-files.ts';
 
 export interface RegistryVersion {
   readonly version: string;
@@ -32,8 +32,6 @@ interface NpmRecord {
 interface NpmLock {
   readonly packages: Readonly<Record<string, NpmRecord>>;
 }
-
-const readJson = (path: string): unknown => JSON.parse(readFileSync(path, 'utf8').replace(/^\uFEFF/, ''));
 
 /** Returns the registry that serves a version's tarball at this URL; null if no registry has such addresses. */
 function registryOfTarball(url: string, version: string): string | null {
@@ -72,7 +70,7 @@ async function registryOfNpm(modules: string, version: string, signal?: AbortSig
 function registryOfPnpm(folder: string, version: string): string | null {
   if (!`${basename(folder)}_`.startsWith(`flotilla@${version}_`)) return null;
   // Depending on pnpm's version, this file is written as YAML or as JSON.
-  const settings = readFileSync(join(folder, '../../.modules.yaml'), 'utf8');
+  const settings = readText(join(folder, '../../.modules.yaml'));
   return /^ +"?default"?: ["']?([^\s"']+)/m.exec(settings)?.[1] ?? null;
 }
 

@@ -1,10 +1,11 @@
 /** Chooses the commands with which `flotilla deploy` checks and builds the project in the current directory. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { writeLines } from '../../../signaling-server/operations/output.ts';
 import type { Variables } from '../../../src/vite/releases/build-kind.ts';
 import { findPackage } from '../../../src/vite/releases/packages.ts';
 import { Refusal } from '../../../src/vite/releases/refusal.ts';
+import { readJson } from '../../../src/vite/releases/saved-files.ts';
 import {
   parseWranglerArguments,
   readConfigFile,
@@ -24,7 +25,7 @@ export const installed = (...words: readonly string[]): Step => ['npx', '--no', 
 function readManifest(): Manifest {
   if (!existsSync('package.json'))
     throw new Refusal("There is no package.json here. Run this in the project's folder.");
-  return JSON.parse(readFileSync('package.json', 'utf8')) as Manifest;
+  return readJson('package.json') as Manifest;
 }
 
 /** Returns the package that understands the project's components, and its command. */

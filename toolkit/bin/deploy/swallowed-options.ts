@@ -1,8 +1,9 @@
 /** Stops a deployment if the package manager has kept an option that was meant for Wrangler. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeLines } from '../../../signaling-server/operations/output.ts';
 import { Refusal } from '../../../src/vite/releases/refusal.ts';
+import { readText } from '../../../src/vite/releases/saved-files.ts';
 
 /** npm keeps every option before `--` for itself, so `npm run deploy --dry-run` would replace the live site. */
 export function refuseSwallowedOptions(): void {
@@ -79,7 +80,7 @@ function projectNpmrc(): string {
 
 function readOrEmpty(file = ''): string {
   try {
-    return readFileSync(file, 'utf8');
+    return readText(file);
   } catch {
     return '';
   }

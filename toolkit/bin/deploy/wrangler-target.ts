@@ -1,6 +1,9 @@
 /** Where `wrangler deploy` publishes: which Worker its arguments select, and which URL it reports. */
+import { readFileSync, statSync } from 'node:fs';
 import { posix, resolve } from 'node:path';
+import { decodeText } from '../../../signaling-server/operations/text-encoding.ts';
 import type { Variables } from '../../../src/vite/releases/build-kind.ts';
+import { Refusal, shown } from '../../../src/vite/releases/refusal.ts';
 import { isSiteUrl } from '../../../src/vite/releases/settings.ts';
 import { defaultTarget } from '../../../src/vite/releases/site-record.ts';
 import {
@@ -11,15 +14,29 @@ import {
 } from '../../../src/vite/releases/wrangler-config.ts';
 import { withEnvFiles } from './env-files.ts';
 
-/** Returns Wrangler's environment: from `--env`, the variable `CLOUDFLARE_ENV`, or that variable in a `.env` file. */
+/**
+ * Returns Wrangler's environment: from `--env`, the variable `CLOUDFLARE_ENV`, or that variable in a `.env` file.
+ * @throws Refusal if Wrangler would miss the variable, and publish to another Worker than the file selects
+ */
 export function environmentOf(
   { env, envFiles, cwd = '.' }: WranglerArguments,
   variables: Variables,
 ): string | undefined {
   if (env !== undefined) return env;
-  const files = envFiles.length > 0 ? envFiles : ['.env', '.env.local'];
-  const paths = files.map((file) => resolve(cwd, file));
-  return withEnvFiles(variables, paths).CLOUDFLARE_ENV;
+  const names = envFiles.length > 0 ? envFiles : ['.env', '.env.local'];
+  // A Python environment is often a folder named .env.
+  const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isDirectory() === false;
+  const paths = names.map((name) => resolve(cwd, name)).filter(isFile);
+  const contents = paths.map((path) => readFileSync(path));
+  const selected = (decode: (bytes: Buffer) => string): string | undefined =>
+    withEnvFiles(variables, contents.map(decode)).CLOUDFLARE_ENV;
+  const intended = selected((bytes) => decodeText(bytes));
+  // Wrangler reads every such file as UTF-8, and silently skips what it cannot parse.
+  if (intended === selected((bytes) => bytes.toString())) return intended;
+  throw new Refusal(
+    'Nothing was deployed, because Wrangler cannot read CLOUDFLARE_ENV in UTF-16, and would publish to another Worker.',
+    `Save ${paths.map(shown).join(' and ')} as UTF-8.`,
+  );
 }
 
 /** Returns the options that select the Worker, in one spelling. */

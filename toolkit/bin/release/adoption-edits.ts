@@ -6,9 +6,10 @@ import { packageManagerOf } from '../../../src/vite/releases/package-manager.ts'
 import { installSpecOf } from '../../../src/vite/releases/packages.ts';
 import { pathFrom, shown } from '../../../src/vite/releases/refusal.ts';
 import type { ReleaseRecord } from '../../../src/vite/releases/release.ts';
+import { readText } from '../../../src/vite/releases/saved-files.ts';
 import { defaultSettings } from '../../../src/vite/releases/settings.ts';
 import { quoted } from '../../../src/vite/releases/source-module.ts';
-import { isTypeScript, readText } from '../../../src/vite/releases/syntax.ts';
+import { isTypeScript } from '../../../src/vite/releases/syntax.ts';
 import type { WorkingRules } from '../../../src/vite/releases/working-rules.ts';
 import { uncheckedTypes } from './examination.ts';
 import type { ViteProject } from './vite-project.ts';

@@ -5,7 +5,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Release } from '../../../src/vite/releases/release.ts';
-import { isScript, isTypeScript, readText } from '../../../src/vite/releases/syntax.ts';
+import { readText } from '../../../src/vite/releases/saved-files.ts';
+import { isScript, isTypeScript } from '../../../src/vite/releases/syntax.ts';
 import type { WorkingRules } from '../../../src/vite/releases/working-rules.ts';
 import { freezeFiles } from './frozen-files.ts';
 import { checkTypes } from './type-check.ts';

@@ -4,8 +4,9 @@ import { basename, dirname, join } from 'node:path';
 import { draftFolder } from '../../../src/vite/releases/history.ts';
 import { pathFrom, shown } from '../../../src/vite/releases/refusal.ts';
 import { isId, type Release } from '../../../src/vite/releases/release.ts';
+import { readText } from '../../../src/vite/releases/saved-files.ts';
 import { quoted } from '../../../src/vite/releases/source-module.ts';
-import { isTypeScript, readText } from '../../../src/vite/releases/syntax.ts';
+import { isTypeScript } from '../../../src/vite/releases/syntax.ts';
 import type { WorkingRules } from '../../../src/vite/releases/working-rules.ts';
 import type { Gap } from './migration-gaps.ts';
 

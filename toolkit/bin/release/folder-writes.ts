@@ -6,9 +6,10 @@ import { indexFiles, indexText, isIndexCurrent } from '../../../src/vite/release
 import { packageNameOf } from '../../../src/vite/releases/packages.ts';
 import { Refusal, shown } from '../../../src/vite/releases/refusal.ts';
 import { readRelease, type Release } from '../../../src/vite/releases/release.ts';
+import { readText } from '../../../src/vite/releases/saved-files.ts';
 import { indexMark } from '../../../src/vite/releases/settings.ts';
 import { readModule, withSpecifiers } from '../../../src/vite/releases/source-module.ts';
-import { isScript, isTypeScript, readText } from '../../../src/vite/releases/syntax.ts';
+import { isScript, isTypeScript } from '../../../src/vite/releases/syntax.ts';
 import type { FrozenFiles } from './frozen-files.ts';
 
 const scratchPrefix = '.scratch-';

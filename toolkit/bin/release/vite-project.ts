@@ -5,13 +5,14 @@ import { pathToFileURL } from 'node:url';
 import { importVite } from '../../../src/vite/releases/compiler-options.ts';
 import { refusePlugAndPlay } from '../../../src/vite/releases/package-manager.ts';
 import { pathFrom, Refusal, releaseCommand, shown } from '../../../src/vite/releases/refusal.ts';
+import { readText } from '../../../src/vite/releases/saved-files.ts';
 import {
   defaultSettings,
   type ReleaseSettings,
   settingsIn,
   type ViteConfig,
 } from '../../../src/vite/releases/settings.ts';
-import { descendants, exportedConstants, nameOf, parseScript, readText } from '../../../src/vite/releases/syntax.ts';
+import { descendants, exportedConstants, nameOf, parseScript } from '../../../src/vite/releases/syntax.ts';
 import { realPath, WorkingRules } from '../../../src/vite/releases/working-rules.ts';
 
 /** What is used of Vite, in the form that all its versions since 5 have. */
