@@ -34,7 +34,7 @@ export interface UsersView {
 
 export const noUsers: UsersView = { me: null, users: [], invites: [] };
 
-/** Reports this tab's own changes synchronously, as controlled inputs need. A stand-in for a group may be unable to. */
+/** Reports this tab's own changes synchronously, as controlled inputs need. */
 const eager = <Value>(store: ReadableStore<Value>): Store<Value> =>
   store.subscribeEagerly === undefined ? store : { ...store, subscribe: store.subscribeEagerly };
 

@@ -1,5 +1,6 @@
 /** Warns when `useOpenGroup` keeps a group open although its options or its code have changed. */
 import { ignoredOptions, warnOnce } from '../group/ignored-options.ts';
+import type { AnyGroup } from './group-stores.ts';
 
 /** The hook replaces the first two options, and always calls the newest `token`. */
 const followed = ['waiting', 'signal', 'token'];
@@ -24,8 +25,8 @@ export class IgnoredChanges {
     this.#edition = edition;
   }
 
-  opened({ control }: { readonly control?: { readonly machine: { readonly onEdit?: unknown } } }): void {
-    this.#hasFixedCode = control?.machine.onEdit === undefined;
+  opened({ control }: AnyGroup): void {
+    this.#hasFixedCode = control.machine.onEdit === undefined;
   }
 
   /** Compares a render with the one that has opened the group. */

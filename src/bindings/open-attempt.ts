@@ -115,8 +115,7 @@ class Opening {
   readonly #ending = new AbortController();
   readonly #ignored: IgnoredChanges;
   readonly #opened: Promise<AnyGroup>;
-  /** A group of an earlier release, or an application's stand-in for one, cannot announce its release. */
-  #group: { readonly control?: Partial<AnyGroup['control']> } | null = null;
+  #group: AnyGroup | null = null;
   #isSettled = false;
   #token: unknown;
 
@@ -131,8 +130,7 @@ class Opening {
         const report = (stopped: RaftError | null): void => this.#report({ status: 'open', group, stopped, reopen });
         this.#group = group;
         this.#ignored.opened(group);
-        // An application's stand-in for a group may have no events.
-        const unsubscribe = signal.aborted ? undefined : (group as Partial<AnyGroup>).on?.('stopped', report);
+        const unsubscribe = signal.aborted ? undefined : group.on('stopped', report);
         signal.addEventListener('abort', () => unsubscribe?.());
         report(null);
       },
@@ -175,19 +173,13 @@ class Opening {
   end(): void {
     this.#ending.abort();
     // The group closes a microtask later, so that a remount can reuse its host. Its tab options end now.
-    const withdraw = this.#group?.control?.announceRelease?.();
+    const withdraw = this.#group?.control.announceRelease();
     void this.#opened.then(
       (group) => {
         withdraw?.();
-        close(group);
+        void group.closeWhenSettled();
       },
       () => undefined,
     );
   }
-}
-
-/** A group of an earlier release, or an application's stand-in for one, has only `close`. */
-function close(group: Pick<AnyGroup, 'close'> & { closeWhenSettled?(): Promise<void> }): void {
-  if (group.closeWhenSettled === undefined) group.close();
-  else void group.closeWhenSettled();
 }

@@ -30,8 +30,7 @@ interface Computed {
 /** Returns what the predictions start from. The applied index also covers changes beside the state, such as roles. */
 function basisOf(group: AnyGroup): readonly unknown[] {
   const { id, applied, halted } = group.status().member;
-  // A stand-in for a group has no `control`.
-  const serverClock = (group as Partial<AnyGroup>).control?.replica().member.components.leaderClock.server;
+  const serverClock = group.control.replica().member.components.leaderClock.server;
   return [group.state, id, applied, halted, serverClock];
 }
 

@@ -297,15 +297,6 @@ export interface MachineHooks<State, Command, Result, Value = unknown> {
     <Part>(selector: (presence: PresenceView<Value>) => Part): Part;
     (): PresenceView<Value>;
   };
-}
-
-/** The result of `hooksFor`. It is a separate type, so that a stub of `MachineHooks` needs no further member. */
-export interface MachineHooksWithPredictions<State, Command, Result, Value = unknown> extends MachineHooks<
-  State,
-  Command,
-  Result,
-  Value
-> {
   readonly usePredictions: {
     <Part>(selector: (commands: readonly PredictedCommand<Command, Result>[]) => Part): Part;
     (): readonly PredictedCommand<Command, Result>[];
@@ -325,7 +316,7 @@ export interface MachineHooksWithPredictions<State, Command, Result, Value = unk
 export function hooksFor<State, Command, Result, Value = unknown>(
   machine: MachineDefinition<State, Command, Result>,
   presence?: PresenceDefinition<Value>,
-): MachineHooksWithPredictions<State, Command, Result, Value> {
+): MachineHooks<State, Command, Result, Value> {
   const check = machineCheck(machine, presence);
   function useMachineGroup(): Group<State, Command, Result, Value> {
     const group = useGroup<State, Command, Result, Value>();

@@ -257,13 +257,12 @@ export function useUsers<State, Command, Result, Value>(
 
 /**
  * Returns a part of the presence, such as a list of names. It changes only with its content.
- * @typeParam Selected is a parameter so that a stub without a selector still satisfies `typeof usePresence`
  * @throws RaftError INVALID_ARGUMENT
  */
-export function usePresence<State, Command, Result, Value, Part, Selected = ComputedRef<Part>>(
+export function usePresence<State, Command, Result, Value, Part>(
   source: GroupSource<State, Command, Result, Value>,
   selector: (presence: PresenceSnapshot<Value>) => Part,
-): NoInfer<Selected>;
+): ComputedRef<Part>;
 /** Returns the presence of all members, which is empty until the group is open, and functions to change this tab's. */
 export function usePresence<State, Command, Result, Value>(
   source: GroupSource<State, Command, Result, Value>,

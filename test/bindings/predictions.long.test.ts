@@ -118,5 +118,4 @@ test('the hooks have the types of the machine', async () => {
     expectTypeOf(vue.usePredictions(group).value).toEqualTypeOf<Predicted>();
     expectTypeOf(svelte.usePredictions(group, (all) => all.length).current).toBeNumber();
   }).toBeFunction();
-  expectTypeOf<react.MachineHooks<0, 0, 0>>().not.toHaveProperty('usePredictions');
 });

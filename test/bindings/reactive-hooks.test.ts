@@ -183,7 +183,4 @@ test('a presence selector shows a local value at once, and keeps an equal list',
   group.presence.set(2);
   expect(flags.value).toBe(first);
   expectTypeOf(first).toEqualTypeOf<boolean[]>();
-  // Stubs that know no selector keep their types.
-  expectTypeOf<() => ReturnType<typeof vue.usePresence>>().toExtend<typeof vue.usePresence>();
-  expectTypeOf<() => ReturnType<typeof svelte.usePresence>>().toExtend<typeof svelte.usePresence>();
 });

@@ -1,12 +1,10 @@
 /** The hooks never render needlessly, or with a group or a value that belongs to another key or has been closed. */
 import { act, Activity, createElement, Fragment, type ReactNode, StrictMode, useEffect } from 'react';
 import { createRoot } from 'react-dom/client';
-import { assert, describe, expect, expectTypeOf, test, vi } from 'vitest';
+import { assert, describe, expect, test, vi } from 'vitest';
 import {
   GroupProvider,
   type OpenGroupResult,
-  type MachineHooks,
-  type PresenceView,
   useConnection,
   useOpenGroup,
   usePresence,
@@ -205,7 +203,4 @@ test('a loop of 1,000 proposals renders once, and not where the selected content
     return Promise.resolve();
   });
   expect(renders).toEqual([0, [{ isSelf: true }], 1000]);
-  // Stubs that know no selector keep their types.
-  expectTypeOf<() => PresenceView<number>>().toExtend<MachineHooks<0, 0, 0, number>['usePresence']>();
-  expectTypeOf<List['status']>().toExtend<typeof useConnection>();
 });
