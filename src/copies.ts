@@ -46,9 +46,8 @@ export function onClassRegistered(listener: () => void): void {
 /**
  * Makes `instanceof kind` also accept the instances of the same class in other copies. Subclasses are unaffected.
  * @param name identifies the class in every release, and must never change
- * @param isEarlier recognizes an instance of a release that did not mark its instances
  */
-export function recognizeAcrossCopies(kind: CopiedClass, name: string, isEarlier?: (value: object) => boolean): void {
+export function recognizeAcrossCopies(kind: CopiedClass, name: string): void {
   registerClass(kind, name);
   const brand = Symbol.for(`flotilla.${name}`);
   Object.defineProperty(kind.prototype, brand, { value: true });
@@ -57,7 +56,7 @@ export function recognizeAcrossCopies(kind: CopiedClass, name: string, isEarlier
     value(this: unknown, value: unknown): boolean {
       if (this !== kind) return Function.prototype[Symbol.hasInstance].call(this, value);
       if (typeof value !== 'object' || value === null) return false;
-      return brand in value ? !Object.hasOwn(value, brand) : isEarlier?.(value) === true;
+      return brand in value && !Object.hasOwn(value, brand);
     },
   });
 }

@@ -217,8 +217,7 @@ export class RaftLog {
     const term = this.termAt(index);
     if (term === undefined || index > this.#applied) {
       throw new InvariantViolation(
-        // Rule K8, under the id that earlier releases report and that programs may test for.
-        'S8',
+        'K8',
         `cannot compact the log to index ${index}: the applied index is ${this.#applied}`,
       );
     }

@@ -1,7 +1,6 @@
 /**
  * Wraps a `Database` that the application owns, for a host. Closing the wrapper only flushes the database. Every error
- * becomes a `RaftError` of this copy of the library: the database may throw anything, or come from another copy, as
- * when a page combines `flotilla/storage` with the single-file bundle.
+ * becomes a `RaftError`, because the database may throw anything.
  */
 import { validator, type Validator } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
@@ -24,11 +23,6 @@ export const validateCustomDatabase: Validator = /* @__PURE__ */ validator(
 
 export function asOwnError(cause: unknown): RaftError {
   if (cause instanceof RaftError) return cause;
-  if (isError(cause) && cause.name === 'RaftError') {
-    // oxlint-disable-next-line typescript/no-deprecated -- the released name
-    const { code, message, outcome, forPeople } = cause as Error & Pick<RaftError, 'code' | 'outcome' | 'forPeople'>;
-    return new RaftError(code, message, { outcome, userMessage: forPeople, cause: cause.cause });
-  }
   const text = isError(cause) ? cause.message : typeof cause === 'string' ? cause : 'unknown error';
   return new RaftError('STORAGE_FAILED', `the custom database failed: ${text}`, { cause });
 }

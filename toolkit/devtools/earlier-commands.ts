@@ -2,7 +2,7 @@
  * Reads the newest commands that a member applied before the inspector watched it. The member retains no earlier
  * states, so they are computed by replaying its history, if that is complete and the machine is a reducer.
  */
-import type { RaftError } from '../../src/errors.ts';
+import { RaftError } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
 import { type CommittedCommand, reasonOf } from '../../src/machine/committed-command.ts';
 import { CommandContext, type MachineDefinition, type MachineInstance } from '../../src/machine/machine.ts';
@@ -23,9 +23,9 @@ const sliceMs = 8;
 /** Returns up to `count` commands, oldest first. Stops early if `signal` is aborted. */
 export async function earlierCommands(group: AnyGroup, count: number, signal: AbortSignal): Promise<SeenCommand[]> {
   const { member } = group.control.replica();
-  // After a fork, only the member's definition knows which releases have run. An earlier Flotilla has none.
-  const { definition } = member.components.machine as Partial<typeof member.components.machine>;
-  const machine = definition?.fingerprint === undefined ? group.control.machine : definition;
+  // After a fork, only the member's definition knows which releases have run.
+  const { definition } = member.components.machine;
+  const machine = definition.fingerprint === undefined ? group.control.machine : definition;
   const { state, appliedIndex } = member;
   function* history(from: number): Generator<AnyCommand> {
     for (let next = member.committed(from); next && next.index <= appliedIndex; next = member.committed(next.index + 1))
@@ -47,8 +47,7 @@ export async function earlierCommands(group: AnyGroup, count: number, signal: Ab
     try {
       return [...history(from)].slice(-count).map((committed) => ({ committed, states: null }));
     } catch (error) {
-      // COMPACTED. The error may belong to another copy of the library, so `instanceof` would miss it.
-      const firstIndex = (error as Partial<RaftError>).firstIndex ?? 0;
+      const firstIndex = error instanceof RaftError ? (error.firstIndex ?? 0) : 0;
       if (firstIndex <= from) throw error;
       from = firstIndex;
     }

@@ -97,7 +97,7 @@ export class PageGroups {
   describe(): string {
     const lines = this.#groups.map(({ machine, frame }) => {
       const place = frame.parentFrame() === null ? '' : ` in the frame ${frame.name() || withoutFragment(frame.url())}`;
-      return `"${machine ?? 'unknown'}"${place}`;
+      return `"${machine}"${place}`;
     });
     return lines.length === 0 ? 'no group' : `groups of these machines: ${lines.join(', ')}`;
   }

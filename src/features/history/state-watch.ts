@@ -13,7 +13,7 @@ import type { HistoryRecord, LogPosition } from '../../storage/history-store.ts'
 import type { LogPositions } from './log-position.ts';
 import { isLargeLoss } from './thinning.ts';
 
-/** A committed state in memory. Its `bytes` are 0 if an earlier copy of Flotilla has defined the machine. */
+/** A committed state in memory. Its `bytes` are 0 unless the machine is a reducer. */
 export interface SeenState extends Pick<
   HistoryRecord,
   'at' | 'erasedAt' | 'recoveries' | 'version' | 'form' | 'bytes'

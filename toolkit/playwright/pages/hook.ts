@@ -109,7 +109,7 @@ const agent: PageAgent & TestingHook = {
   groupOpened(found) {
     const group = found as unknown as AnyGroup;
     const { id, invite, memberId } = group;
-    const machine = (group as { readonly control?: Partial<AnyGroup['control']> }).control?.machine?.name;
+    const machine = group.control.machine.name;
     const entry = { group, report: { id, invite, memberId, machine, openedAt: RealDate.now(), isClosed: false } };
     opened.push(entry);
     recorder.watch(group);

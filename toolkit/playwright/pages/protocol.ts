@@ -65,8 +65,8 @@ export interface OpenedGroup {
 /** What a document reports about each group that it has opened. */
 export interface ReportedGroup extends OpenedGroup {
   readonly id: GroupId;
-  /** The name of its machine; undefined if the page's release of Flotilla does not reveal it. */
-  readonly machine: string | undefined;
+  /** The name of its machine. */
+  readonly machine: string;
   /** In milliseconds since the Unix epoch. */
   readonly openedAt: number;
   readonly isClosed: boolean;
