@@ -211,7 +211,7 @@ export class MemberPage {
   async #untilPreferredGroup(): Promise<void> {
     const { preferredMachine, timeoutMs, warn } = this.#init;
     if (preferredMachine === undefined) return;
-    const found = this.#findGroup(({ machine = preferredMachine }) => machine === preferredMachine);
+    const found = this.#findGroup(({ machine }) => machine === preferredMachine);
     await beforeDeadline(found, Math.min(timeoutMs(), pageTimeoutMs), () =>
       warn(`the test's machine is "${preferredMachine}", but the page has opened ${this.#groups.describe()}`),
     );
