@@ -29,6 +29,17 @@ export const isMap = (value: unknown): value is Map<unknown, unknown> =>
   value instanceof Map || hasTag(value, '[object Map]');
 export const isSet = (value: unknown): value is Set<unknown> => value instanceof Set || hasTag(value, '[object Set]');
 
+/**
+ * Compares the content of two arrays, in a time that does not show where they differ. The function of @noble/ciphers
+ * throws for a `Buffer` of another realm.
+ */
+export function equalBytes(one: Uint8Array, other: Uint8Array): boolean {
+  if (one.length !== other.length) return false;
+  let difference = 0;
+  for (let i = 0; i < one.length; i++) difference |= (one[i] ?? 0) ^ (other[i] ?? 0);
+  return difference === 0;
+}
+
 /** Returns `bytes`, or a copy in this realm if it belongs to another. */
 export function ownBytes(bytes: Uint8Array): Uint8Array {
   return bytes instanceof Uint8Array ? bytes : new Uint8Array(bytes);

@@ -5,6 +5,7 @@ import { ignoredOptions } from '../src/group/ignored-options.ts';
 import { defineMachine } from '../src/index.ts';
 import { byteCodec } from '../src/machine/define-byte-machine.ts';
 import { canonical, canonicalMixed, NotPlain } from '../src/machine/plain-data.ts';
+import { equalBytes } from '../src/realms.ts';
 import { decodeRecord, encodeRecord } from '../src/storage/record-format.ts';
 import { canonicalText } from '../toolkit/linearizability/canonical-text.ts';
 
@@ -56,4 +57,15 @@ test('compares options of another realm by content', () => {
 test('the linearizability checker sees the content of collections of another realm', () => {
   const given = foreign('[new Map([[1, 2]]), new Set([3]), new ArrayBuffer(1)]');
   expect(canonicalText(given)).toBe('[Map([1,2]),Set(3),ArrayBuffer(0)]');
+});
+
+test.each([
+  [[1, 2, 3], true],
+  [[0, 2, 3], false],
+  [[1, 2, 4], false],
+  [[1, 2], false],
+  [[1, 2, 3, 0], false],
+])('compares the bytes 1, 2, 3 with %j of another realm', (bytes, isEqual) => {
+  const other = foreign(`new (class Buffer extends Uint8Array {})([${bytes.join()}])`) as Uint8Array;
+  expect(equalBytes(Uint8Array.of(1, 2, 3), other)).toBe(isEqual);
 });

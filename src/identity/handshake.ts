@@ -6,6 +6,7 @@
  */
 import { encode } from '../encoding/msgpack.ts';
 import type { HostId } from '../ids.ts';
+import { equalBytes } from '../realms.ts';
 import { bufferSource, randomBytes, sha256, verify } from './crypto.ts';
 import { hostIdOf, type HostSigner } from './host-keys.ts';
 import { RefusalError } from './refusals.ts';
@@ -64,10 +65,6 @@ function transcript(major: number, own: End, peer: End): Uint8Array {
   return encode(['flotilla handshake', major, own.role, own.minor, peer.minor, ...keys]);
 }
 
-function areEqual(one: Uint8Array, other: Uint8Array): boolean {
-  return one.byteLength === other.byteLength && one.every((byte, i) => byte === other[i]);
-}
-
 export class Handshake {
   readonly #init: HandshakeInit;
   readonly #nonce: Uint8Array;
@@ -90,7 +87,7 @@ export class Handshake {
     const { identity, expected, binding } = this.#init;
     if (this.#peer !== null) throw new RefusalError('malformed', 'received a duplicate handshake hello');
     this.#peer = hello;
-    if (areEqual(hello.nonce, this.#nonce)) {
+    if (equalBytes(hello.nonce, this.#nonce)) {
       throw new RefusalError('replayed-handshake', "the peer replayed this host's nonce");
     }
     const host = await hostIdOf(bufferSource(hello.publicKey));
@@ -136,7 +133,7 @@ export class Handshake {
     if (!(await verify(peer.publicKey, proof.signature, claimed))) {
       throw new RefusalError('wrong-key', "the signature does not match the peer's public key");
     }
-    if (!areEqual(proof.peerNonce, this.#nonce) || !areEqual(proof.nonce, peer.nonce)) {
+    if (!equalBytes(proof.peerNonce, this.#nonce) || !equalBytes(proof.nonce, peer.nonce)) {
       throw new RefusalError('replayed-handshake', 'the proof belongs to a different handshake');
     }
     if (proof.fingerprint !== binding.remote || proof.peerFingerprint !== binding.local) {

@@ -10,6 +10,7 @@ import { type GroupId, hostOf } from '../ids.ts';
 import { proposalIn } from '../machine/command-ids.ts';
 import { decodeHeader, isCommand } from '../machine/log-command.ts';
 import { isUnapplied } from '../machine/replicated-machine.ts';
+import { equalBytes } from '../realms.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type { Authorship } from '../storage/retained-log.ts';
 import type { CommandOrigin, CopyContent } from './context.ts';
@@ -35,7 +36,7 @@ function hasUnlistedCommands({ replicas }: LocalGroup, copy: GroupRecord, entrie
 function isRestored({ replicas }: LocalGroup, { index, term, data }: Entry): boolean {
   const { appliedIndex, components } = replicas.visible.member;
   const ours = index <= appliedIndex ? components.raft.entryAt(index) : undefined;
-  return ours?.term === term && ours.data.length === data.length && ours.data.every((byte, at) => byte === data[at]);
+  return ours?.term === term && equalBytes(ours.data, data);
 }
 
 function originsOf(

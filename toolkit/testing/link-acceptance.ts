@@ -3,6 +3,7 @@
  * its contract, so any test runner or page can run it.
  */
 import { validateFunction } from '../../src/arguments.ts';
+import { equalBytes } from '../../src/realms.ts';
 import {
   highWaterBytes,
   type Lane,
@@ -73,10 +74,6 @@ function numbered(number: number, length: number): Uint8Array {
 
 const numberOf = (frame: Uint8Array): number => new DataView(frame.buffer, frame.byteOffset).getUint32(0);
 
-function same(one: Uint8Array, other: Uint8Array): boolean {
-  return one.byteLength === other.byteLength && one.every((byte, i) => byte === other[i]);
-}
-
 function inOrder(frames: readonly Uint8Array[], what: string): void {
   frames.forEach((frame, i) =>
     check(numberOf(frame) === i, `${what}: frame ${numberOf(frame)} arrived at position ${i}`),
@@ -108,7 +105,7 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
         await until(() => frames[lane].length === sizes.length, `${sizes.length} frames on ${lane}`);
         sizes.forEach((size, i) => {
           check(
-            same(frames[lane][i] ?? new Uint8Array(), numbered(i, size)),
+            equalBytes(frames[lane][i] ?? new Uint8Array(), numbered(i, size)),
             `${size} bytes on ${lane} arrived changed`,
           );
         });
@@ -128,7 +125,10 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
       links[0].send(frame, lane);
       frame.fill(0);
       await until(() => recorders[1].frames[lane].length === 1, 'the frame');
-      check(same(recorders[1].frames[lane][0] ?? frame, numbered(7, 50_000)), `the frame was modified on ${lane}`);
+      check(
+        equalBytes(recorders[1].frames[lane][0] ?? frame, numbered(7, 50_000)),
+        `the frame was modified on ${lane}`,
+      );
     }
   },
 

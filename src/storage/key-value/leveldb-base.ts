@@ -6,6 +6,7 @@ import type { FieldReader } from '../../encoding/field-reader.ts';
 import { RaftError } from '../../errors.ts';
 import { type HostIdentity, type HostKeys, identityOf, type KeyBytes, makeKeyBytes } from '../../identity/host-keys.ts';
 import { validateGroupId, type GroupId, type HostId } from '../../ids.ts';
+import { equalBytes } from '../../realms.ts';
 import { validateGroupRecord, type GroupChange, type GroupRecord } from '../database.ts';
 import { orderedTables, singleTables } from '../record-tables.ts';
 import { inspectDatabase, type StoreReport } from '../inspection.ts';
@@ -185,7 +186,7 @@ export class BaseLevelDatabase extends RecordDatabase implements AsyncDisposable
     const others = Object.entries(change).filter(([field]) => !this.derivedFields.includes(field as keyof GroupChange));
     const before = encodeGroup(record);
     const after = encodeGroup({ ...record, ...Object.fromEntries(others) });
-    return before.length === after.length && before.every((byte, i) => byte === after[i]);
+    return equalBytes(before, after);
   }
 
   #putGroup(record: GroupRecord, isPostponed: boolean, options?: WriteOptions): Promise<void> {

@@ -6,6 +6,7 @@ import type { TraceEvent, TraceListener } from '../../../src/core/trace.ts';
 import type { Index, Message, NodeId, PersistentState } from '../../../src/core/types.ts';
 import type { RaftError } from '../../../src/errors.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
+import { equalBytes } from '../../../src/realms.ts';
 import type { Batch } from '../../../src/storage/storage.ts';
 import type { MemberMessage } from '../../../src/transport/messages.ts';
 import { type MemberProcessView, MemberRun } from '../cluster/member-run.ts';
@@ -324,15 +325,9 @@ export class CommandTexts {
    */
   textOf(place: number, body: Uint8Array, read: () => string): string {
     const known = this.#known[place];
-    if (known !== undefined && isSame(known.body, body)) return known.text;
+    if (known !== undefined && equalBytes(known.body, body)) return known.text;
     const text = read();
     this.#known[place] ??= { body, text };
     return text;
   }
-}
-
-function isSame(one: Uint8Array, other: Uint8Array): boolean {
-  if (one.byteLength !== other.byteLength) return false;
-  for (let i = 0; i < one.byteLength; i++) if (one[i] !== other[i]) return false;
-  return true;
 }

@@ -3,9 +3,9 @@
  * follower what it decoded from a message. Two commands are therefore `different` only if they have the same form, and
  * differ in a value.
  */
+import { equalBytes } from '../../../src/realms.ts';
 import type { LoggedCommand } from './command-store.ts';
 import {
-  areSameBytes,
   bytesIn,
   compareTexts,
   encodingOf,
@@ -145,7 +145,7 @@ const mayBeBytes = (value: unknown): boolean => typeof value === 'string' || Arr
 function haveSameBytes(one: unknown, other: unknown): boolean {
   if (!mayBeBytes(one) || !mayBeBytes(other)) return false;
   const readings = bytesIn(other);
-  return bytesIn(one).some((bytes) => readings.some((each) => areSameBytes(bytes, each)));
+  return bytesIn(one).some((bytes) => readings.some((each) => equalBytes(bytes, each)));
 }
 
 /** Returns what a value encodes as the bytes of JSON text, or else the value itself. */

@@ -50,9 +50,6 @@ export function bytesIn(value: unknown): Uint8Array[] {
   return readings;
 }
 
-export const areSameBytes = (one: Uint8Array, other: Uint8Array): boolean =>
-  one.length === other.length && one.every((byte, i) => byte === other[i]);
-
 /** Returns the encoding of a text that is evidently not meant to be read, such as a digest. */
 export function encodingOf(text: string): 'hex' | 'base64' | null {
   if (text.length >= 8 && /^(?:0x)?[\da-f]+$/i.test(text)) return 'hex';

@@ -8,6 +8,7 @@ import { RaftError } from '../../../errors.ts';
 import type { ServerKey } from '../../../features/server-client/server-public-key.ts';
 import type { GroupId } from '../../../ids.ts';
 import { SerialQueue } from '../../../queue.ts';
+import { equalBytes } from '../../../realms.ts';
 import { committedIn } from '../../../storage/cross-tab-database.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 import { verifiedStateIn } from '../../../storage/restore-backup.ts';
@@ -228,7 +229,7 @@ export class Backups {
         inviteKeys: await index.inviteKeys(group),
         ...(record.generation && { reruns: await index.reruns(group) }),
       });
-      if (before === null || !areEqual(encodeManifest(before), encodeManifest(manifest))) {
+      if (before === null || !equalBytes(encodeManifest(before), encodeManifest(manifest))) {
         if (before === null && this.#init.isLazy === true) await this.#prepareFolder();
         await folder.files.makeFolder(folder.path);
         await folder.writeManifest(group, manifest);
@@ -344,11 +345,8 @@ function mergeCheckpoints(saved: RightsCheckpoint | null, next: RightsCheckpoint
   const isSame =
     saved?.version === next?.version &&
     saved?.generation.length === next?.generation.length &&
-    areEqual(saved?.table ?? noBytes, next?.table ?? noBytes);
+    equalBytes(saved?.table ?? noBytes, next?.table ?? noBytes);
   return isSame ? saved : latestOf(saved, next);
 }
 
 const noBytes = new Uint8Array(0);
-
-const areEqual = (one: Uint8Array, other: Uint8Array): boolean =>
-  one.byteLength === other.byteLength && one.every((byte, i) => byte === other[i]);
