@@ -17,8 +17,10 @@ export interface Clock {
 }
 
 /** Resolves after about `milliseconds`, or never if the clock is closed first. */
-export const pause = (clock: Pick<Clock, 'after'>, milliseconds: number): Promise<void> =>
-  new Promise((resolve) => void clock.after(milliseconds, resolve));
+export const pause = (
+  clock: { after(milliseconds: number, callback: () => void): unknown },
+  milliseconds: number,
+): Promise<void> => new Promise((resolve) => void clock.after(milliseconds, resolve));
 
 export interface ScopedClock extends Clock {
   /** Cancels all timers that were started on this clock, and ignores further ones. */

@@ -8,6 +8,7 @@
  *   it, and the call then fails.
  * - A key is deleted last, in a transaction that finds no group. After a crash, the call can therefore be repeated.
  */
+import { pause } from '../clock.ts';
 import { type Outcome, RaftError } from '../errors.ts';
 import { throwIfAborted } from '../group/calls.ts';
 import { deleteInPage } from '../host/delete-stored.ts';
@@ -16,6 +17,7 @@ import type { SignOutTarget } from '../host/signing-out.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
 import { keysLock, sharedDatabase, tabDatabaseLock } from '../storage/indexeddb/database-names.ts';
 import { deleteUnusedDatabase } from '../storage/indexeddb/delete-database.ts';
+import { systemClock } from '../system-clock.ts';
 import { isWorker } from '../transport/transport.ts';
 import { pagePlaces } from './page-places.ts';
 import { discardInvites } from './pending-invites.ts';
@@ -23,7 +25,6 @@ import { isCurrentListener, signOutName } from './sign-out-listener.ts';
 import {
   type Answers,
   locksOfPage,
-  pause,
   SignOut,
   type SignOutInit,
   storedDatabases,
@@ -67,7 +68,7 @@ async function refuseEarlierReleases(locks: LockManager | null, outcome: Outcome
   const deadline = AbortSignal.timeout(waitMs);
   while (await hasEarlierRelease(locks)) {
     if (deadline.aborted) throw tabInUse(outcome);
-    await pause(pollMs);
+    await pause(systemClock, pollMs);
   }
 }
 
@@ -78,7 +79,7 @@ async function stopUntil(signOut: SignOut, granted: Promise<unknown>): Promise<A
     () => true,
   );
   let answers = await signOut.stop();
-  while (!answers.hasSilentTab && !(await Promise.race([settled, pause(pollMs).then(() => false)]))) {
+  while (!answers.hasSilentTab && !(await Promise.race([settled, pause(systemClock, pollMs).then(() => false)]))) {
     const next = await signOut.stop();
     answers = {
       ...next,
@@ -128,7 +129,7 @@ async function signOutAndForget(locks: LockManager | null, init: ForgetInit): Pr
     await deleteFromPage();
     await deleteKeys(locks);
     // A host of an earlier release that has just read a key fails only for as long as no tab creates its database anew.
-    await pause(lateHostMs);
+    await pause(systemClock, lateHostMs);
     await refuseEarlierReleases(locks, 'unknown');
   } finally {
     (await granted.catch(() => null))?.release();

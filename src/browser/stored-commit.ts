@@ -4,11 +4,13 @@
  * commit index on request, or within 200 ms if its release is before 0.5. A secondary tab can be ahead of that log,
  * because the member passes on committed entries while it is writing them.
  */
+import { pause } from '../clock.ts';
 import type { Index, PersistentState } from '../core/types.ts';
 import type { GroupId } from '../ids.ts';
 import { storeOf } from '../storage/database.ts';
 import type { RecordDatabase } from '../storage/record-storage.ts';
 import { StoredState } from '../storage/stored-state.ts';
+import { systemClock } from '../system-clock.ts';
 import { requestCommitIndexes } from './commit-requests.ts';
 
 /**
@@ -28,7 +30,7 @@ export async function waitForCommitIndex(database: RecordDatabase, group: GroupI
     const state = await readState(database, group);
     if (state === null || state.hardState.commit >= target) return;
     requestCommitIndexes();
-    await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    await pause(systemClock, pauseMs);
   }
 }
 

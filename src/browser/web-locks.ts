@@ -5,7 +5,7 @@
  * and the old holder confirms no read without first checking that it still owns the store (D13).
  */
 import { browserRequests } from '../browser-requests.ts';
-import type { Clock } from '../clock.ts';
+import { type Clock, pause } from '../clock.ts';
 import { RaftError } from '../errors.ts';
 import type { StoreLock, StoreLocks } from '../host/platform.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
@@ -132,7 +132,7 @@ export class WebLocks implements StoreLocks {
         wasRefused = granted === null;
         if (granted === null || signal.aborted) return;
         await relieve();
-        await new Promise<void>((resolve) => this.#page.after(announceMs, resolve));
+        await pause(this.#page, announceMs);
       });
       relief.catch(() => undefined);
     });

@@ -4,6 +4,7 @@
  * each process its own timers, clock and network.
  */
 import type { Clock } from '../../src/clock.ts';
+import { pause } from '../../src/clock.ts';
 import { EventQueue } from './event-queue.ts';
 
 /** The true date at which every run starts. */
@@ -29,7 +30,7 @@ export class Scheduler {
   }
 
   sleep(milliseconds: number): Promise<void> {
-    return new Promise((resolve) => void this.director.after(milliseconds, resolve));
+    return pause(this.director, milliseconds);
   }
 
   /** Waits for a condition. Returns false if it does not hold within the limit. */
@@ -151,7 +152,7 @@ export class SimProcess implements Clock {
   }
 
   pause(milliseconds: number): Promise<void> {
-    return new Promise((resolve) => void this.after(milliseconds, resolve));
+    return pause(this, milliseconds);
   }
 
   /** Runs nothing for a while, like a frozen tab or a process in a long garbage collection. */

@@ -1,4 +1,5 @@
 /** Web Locks and BroadcastChannels, as the tabs of one simulated browser share them. */
+import { pause } from '../../src/clock.ts';
 
 /** What locks and channels need from the process of a tab. */
 export interface TabProcess {
@@ -38,7 +39,7 @@ export class SimLocks {
     const request = (name: string, ...rest: [LockCallback] | [LockOptions, LockCallback]): Promise<unknown> =>
       rest.length === 1 ? this.#request(tab, name, {}, rest[0]) : this.#request(tab, name, ...rest);
     const query = async (): Promise<LockManagerSnapshot> => {
-      await new Promise<void>((resolve) => tab.after(roundTripMs, resolve));
+      await pause(tab, roundTripMs);
       return { held: this.#held.map(infoOf), pending: this.#waiting.map(infoOf) };
     };
     return { request, query } as LockManager;

@@ -43,7 +43,8 @@ export function registerWithServer(
   fetch?: typeof globalThis.fetch,
 ): () => void {
   const backoff = new Backoff(firstRetryMs, longestRetryMs, () => clock.random());
-  let timeoutMs = firstTimeoutMs;
+  const timeouts = new Backoff(firstTimeoutMs, longestTimeoutMs);
+  let timeoutMs = timeouts.next();
   let isCancelled = false;
   let request = new AbortController();
   let stopTimer = (): void => undefined;
@@ -62,7 +63,7 @@ export function registerWithServer(
     stopTimer();
     changed(status);
     if (status.isHosted) return;
-    if (request.signal.aborted) timeoutMs = Math.min(longestTimeoutMs, 2 * timeoutMs);
+    if (request.signal.aborted) timeoutMs = timeouts.next();
     stopTimer = clock.after(backoff.next(), () => void attempt());
   };
   void attempt();

@@ -4,8 +4,10 @@
  * class therefore reopens the database after a failed write, before it acknowledges another. That requires one write at
  * a time, so waiting writes are merged into one batch with one sync (group commit), as they are inside LevelDB.
  */
+import { pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
 import { isError } from '../../realms.ts';
+import { systemClock } from '../../system-clock.ts';
 import { overlay } from './level-overlay.ts';
 import type { Level, LevelOperation, LevelReader } from './level.ts';
 
@@ -155,7 +157,7 @@ export class LevelConnection {
   async #reopen(before: Promise<Level>, waits: boolean): Promise<Level> {
     if (waits) this.#problem = 'the disk is full: saving will resume when space is available';
     await before.then((level) => level.close()).catch(() => undefined);
-    if (waits) await new Promise((resolve) => setTimeout(resolve, this.#diskFullRetryMs));
+    if (waits) await pause(systemClock, this.#diskFullRetryMs);
     if (this.#isClosed) throw new RaftError('CLOSED', 'the database is closed');
     return (this.#latest = await this.#open());
   }

@@ -1,6 +1,7 @@
 /** The bookkeeping of one group that is in use on a server: its loading state, its index entry and its problem. */
 import type { Generation } from '../../../identity/group-generation.ts';
 import type { GroupId } from '../../../ids.ts';
+import { Backoff } from '../../../retry.ts';
 import type { IndexEntry } from '../catalog/group-index.ts';
 import type { GroupProblem, HostedGroup } from './hosted-group.ts';
 import type { HostingContext } from './hosting-context.ts';
@@ -43,8 +44,8 @@ export class GroupSlot {
   signInExpectedUntil = 0;
   /** When a page first waited to sign in; null if none has. */
   firstSignInAt: number | null = null;
-  /** The number of consecutive errors. The slot of a retry inherits it. */
-  errors = 0;
+  /** The delays after consecutive errors. The slot of a retry inherits them. */
+  retryDelays: Backoff = new Backoff(firstRetryMs, retryMs);
   readonly #createdAt: number;
 
   constructor(context: HostingContext, id: GroupId, entry: IndexEntry = noEntry) {
@@ -94,8 +95,8 @@ export class GroupSlot {
   /** Counts an error, and returns the delay before the next attempt. A run of `retryMs` resets the count. */
   backOff(): number {
     const ageMs = this.#context.deps.clock.now() - this.#createdAt;
-    if (this.state.kind === 'loaded' && ageMs >= retryMs) this.errors = 0;
-    return Math.min(firstRetryMs * 2 ** this.errors++, retryMs);
+    if (this.state.kind === 'loaded' && ageMs >= retryMs) this.retryDelays.reset();
+    return this.retryDelays.next();
   }
 
   /** Records in the index that the group was in use until now. */

@@ -135,9 +135,9 @@ export class HostedGroups {
     return state.kind === 'loading' ? state.done : state.kind === 'loaded' ? state.hosted : null;
   }
 
-  #startLoading(id: GroupId, invite: GroupInvite | null, errors = 0): GroupSlot {
+  #startLoading(id: GroupId, invite: GroupInvite | null, failed?: GroupSlot): GroupSlot {
     const slot = new GroupSlot(this.#context, id);
-    slot.errors = errors;
+    if (failed !== undefined) slot.retryDelays = failed.retryDelays;
     this.#slots.set(id, slot);
     const load = (): Promise<HostedGroup | null> =>
       this.#loader.load(slot, invite, (reason) => this.#stopped(slot, reason));
@@ -172,7 +172,7 @@ export class HostedGroups {
     if (!slot.isVisited) {
       if (slot.problem?.cause === 'needs-restore') slot.report(null);
     } else if (!this.#context.isClosing) {
-      this.#startLoading(slot.id, invite, slot.state.kind === 'failed' ? slot.errors : 0);
+      this.#startLoading(slot.id, invite, slot.state.kind === 'failed' ? slot : undefined);
     }
   }
 
