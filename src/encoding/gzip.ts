@@ -15,8 +15,6 @@ let runningStreams = 0;
 /** Returns whether a stream is running. Tests in virtual time wait for it, because it takes real time. */
 export const isCompressing = (): boolean => runningStreams > 0;
 
-export const supportsGzip = (): boolean => 'CompressionStream' in globalThis && 'DecompressionStream' in globalThis;
-
 /** Returns whether `start`, the first bytes of some data, has the signature of gzip. */
 export const isGzip = (start: Uint8Array): boolean => start[0] === 0x1f && start[1] === 0x8b && start[2] === 8;
 

@@ -1,6 +1,5 @@
 /** Implements the `history` option: decides when the states of a group are stored, and provides `group.history`. */
 import { integerInRange, object } from '../../arguments.ts';
-import { supportsGzip } from '../../encoding/gzip.ts';
 import { RaftError } from '../../errors.ts';
 import { type GroupHistory, type HistoryEntry, unsupportedHistory } from '../../group/history.ts';
 import { warnOnce } from '../../group/ignored-options.ts';
@@ -44,7 +43,6 @@ export function createHistory(
   // An application may have chosen other storage to keep clear text off the disk.
   if (source === undefined) return withoutHistory('IndexedDB, and not memory or custom storage');
   if (!('apply' in context.machine)) return withoutHistory('a machine from `defineMachine`');
-  if (!supportsGzip()) return withoutHistory('a browser with `CompressionStream`');
   const store = 'use' in source ? new IndexedDbHistory(source, group) : source(group);
   return new HistoryFeature(context, store, new LogPositions(generation));
 }
