@@ -7,8 +7,8 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
 import { findBreaks } from './api/breaks.ts';
 import { currentDeclarations, type Declarations, programOf } from './api/declarations.ts';
+import { listedNames } from './api/listed-names.ts';
 import { writeReport } from './api/report.ts';
-import { unlistedBreaks } from './api/unlisted-breaks.ts';
 import { commandLine, flagOption, textOption } from './shared/command-line.ts';
 
 const help = `Usage: npm run api [-- options]
@@ -38,8 +38,8 @@ const previous = JSON.parse(brotliDecompressSync(readFileSync(archive)).toString
 const program = programOf([today, previous]);
 const report = writeReport(program, today);
 
-const breaks = findBreaks(program, previous, today);
-const unlisted = unlistedBreaks(breaks, readFileSync('CHANGELOG.md', 'utf8'), previous.name);
+const listed = listedNames(readFileSync('CHANGELOG.md', 'utf8'), previous.name);
+const unlisted = findBreaks(program, previous, today, listed);
 if (unlisted.length > 0) {
   process.exitCode = 1;
   console.error(`These changes break programs of ${previous.name}. Undo each, or name it under "### Breaking changes"`);

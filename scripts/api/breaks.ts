@@ -31,8 +31,26 @@ function namesIn(problem: string): readonly string[] {
   return lostString === undefined ? [place] : [place, lostString];
 }
 
-/** @param program a TypeScript program that contains both the released and the current declarations */
-export function findBreaks(program: ts.Program, before: Declarations, now: Declarations): Break[] {
+/** Returns the named type that declares a property, so that all types which inherit it report one problem. */
+function declaringTypeOf({ declarations }: ts.Symbol): string | undefined {
+  let node = declarations?.[0]?.parent;
+  while (node && (ts.isTypeLiteralNode(node) || ts.isIntersectionTypeNode(node))) node = node.parent;
+  const isNamed = (owner: ts.Node) =>
+    ts.isInterfaceDeclaration(owner) || ts.isClassDeclaration(owner) || ts.isTypeAliasDeclaration(owner);
+  return node && isNamed(node) ? node.name?.text : undefined;
+}
+
+/**
+ * @param program a TypeScript program that contains both the released and the current declarations
+ * @param listed a break is accepted, and omitted, if all its names are among these
+ */
+export function findBreaks(
+  program: ts.Program,
+  before: Declarations,
+  now: Declarations,
+  listed: ReadonlySet<string> = new Set(),
+): Break[] {
+  const isUnlisted = (problem: string): boolean => !namesIn(problem).every((name) => listed.has(name));
   const checker = program.getTypeChecker();
   const ours = [placeOf(before), placeOf(now)];
 
@@ -191,15 +209,19 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
   function compareObjects(old: ts.Type, today: ts.Type, direction: Direction, where: string): readonly string[] {
     if (direction === 'taken' && isMadeByUs(old) && isMadeByUs(today)) return [];
     const problems: string[] = [];
+    // A listed change of a member is dropped here, or it could make another overload or union member seem closer.
+    const report = (problem: string): void => {
+      if (isUnlisted(problem)) problems.push(problem);
+    };
     for (const property of old.getProperties().filter(isPublic)) {
-      const name = `${where}.${property.name}`;
+      const name = `${declaringTypeOf(property) ?? where}.${property.name}`;
       const other = propertyOf(today, property);
       if (other === undefined) {
-        problems.push(`${name} is gone`);
+        report(`${name} is gone`);
       } else if (isOptional(property) !== isOptional(other) && isOptional(property) === (direction === 'taken')) {
-        problems.push(`${name} is ${direction === 'taken' ? 'required' : 'optional'} now`);
+        report(`${name} is ${direction === 'taken' ? 'required' : 'optional'} now`);
       } else if (direction === 'returned' && isWritable(property) && !isWritable(other)) {
-        problems.push(`${name} is read-only now`);
+        report(`${name} is read-only now`);
       } else {
         problems.push(...compare(checker.getTypeOfSymbol(property), checker.getTypeOfSymbol(other), direction, name));
       }
@@ -209,7 +231,7 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
     const isWritten = direction === 'taken' && !(today.isClass() && today.getProperty('stack') !== undefined);
     for (const property of isWritten ? required : []) {
       if (propertyOf(old, property) === undefined && !isInherited(property))
-        problems.push(`${where}.${property.name} is new and required`);
+        report(`${declaringTypeOf(property) ?? where}.${property.name} is new and required`);
     }
     for (const kind of [ts.SignatureKind.Call, ts.SignatureKind.Construct]) {
       const signatures = checker.getSignaturesOfType(today, kind);
@@ -265,7 +287,7 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
   /** Each problem, with the first entry point that has it. */
   const breaks = new Map<string, string>();
   const add = (entry: string, problems: readonly string[]): void => {
-    for (const problem of problems) if (!breaks.has(problem)) breaks.set(problem, entry);
+    for (const problem of problems.filter(isUnlisted)) if (!breaks.has(problem)) breaks.set(problem, entry);
   };
   const types: (readonly [string, ts.Symbol, ts.Symbol])[] = [];
   for (const [entry, path] of Object.entries(before.entries)) {
@@ -292,7 +314,7 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
     for (const use of uses.get(symbol) ?? (['returned'] as const)) add(entry, compare(old, today, use, symbol.name));
   }
   return [
-    ...gone.map((name) => ({ names: [name], text: `${name} is gone` })),
+    ...gone.filter((name) => !listed.has(name)).map((name) => ({ names: [name], text: `${name} is gone` })),
     ...[...breaks].map(([problem, entry]) => ({ names: namesIn(problem), text: `${entry}: ${problem}` })),
   ];
 }

@@ -1,12 +1,16 @@
 import { describe, expect, test } from 'vitest';
 import { findBreaks } from '../../scripts/api/breaks.ts';
 import { type Declarations, programOf } from '../../scripts/api/declarations.ts';
-import { unlistedBreaks } from '../../scripts/api/unlisted-breaks.ts';
+import { listedNames } from '../../scripts/api/listed-names.ts';
 
 const options = 'export interface Options { readonly timeoutMs?: number }';
 const open = 'export declare function open(options: Options): void;';
 const code = 'export declare class Failure extends Error { readonly code: Code }';
 const symbols = 'export declare const yes: unique symbol, no: unique symbol, answer: (value: typeof yes) => void;';
+const heirs = `export interface First extends Options {} export type Second = Partial<Options> & { id: string };
+  export declare function open(first: First, second: Second): void;`;
+const overloads = `export interface Status { a: 1; b: 1; c: 1 }
+  export declare function use(): Status; export declare function use(): string;`;
 const events = "export declare function next(): { kind: 'join'; id: string } | { kind: 'leave' };";
 
 /** Columns: the change, the released declarations, the current declarations, and the expected breaking changes. */
@@ -30,6 +34,18 @@ const cases: readonly (readonly [change: string, before: string, now: string, mi
     `${options} ${open}`,
     `${options.replace('timeoutMs', 'timeoutInMs')} ${open}`,
     ['flotilla: Options.timeoutMs is gone'],
+  ],
+  [
+    'an option that other types inherit is removed',
+    `${options} ${heirs}`,
+    `export interface Options {} ${heirs}`,
+    ['flotilla: Options.timeoutMs is gone'],
+  ],
+  [
+    'the result of one overload loses two keys',
+    overloads,
+    overloads.replace('a: 1; b: 1;', ''),
+    ['flotilla: Status was Status, and is string', 'flotilla: Status.a is gone', 'flotilla: Status.b is gone'],
   ],
   [
     'an option became required',
@@ -158,6 +174,7 @@ test('reports a removed entry point as one breaking change', () => {
   const [both] = pairs[0] ?? [];
   const missed = both && findBreaks(program, both, { ...both, entries: {} });
   expect(missed).toEqual([{ names: ['flotilla'], text: 'flotilla is gone' }]);
+  expect(both && findBreaks(program, both, { ...both, entries: {} }, new Set(['flotilla']))).toEqual([]);
 });
 
 describe('the changelog', () => {
@@ -169,7 +186,7 @@ describe('the changelog', () => {
   function unlisted(change: string, text: string): readonly string[] {
     const [before, now] = pairs[cases.findIndex(([title]) => title === change)] ?? [];
     if (before === undefined || now === undefined) throw new Error(`No case is called "${change}"`);
-    return unlistedBreaks(findBreaks(program, before, now), text, 'abc12345').map((each) => each.text);
+    return findBreaks(program, before, now, listedNames(text, 'abc12345')).map((each) => each.text);
   }
 
   test.each([
@@ -185,6 +202,12 @@ describe('the changelog', () => {
       expect(unlisted(change, changelog(listing(...names.filter((name) => name !== omitted))))).toHaveLength(1);
   });
 
+  test('accepts the listed breaks of an overload, although another overload has fewer', () => {
+    expect(unlisted('the result of one overload loses two keys', changelog(listing('Status.a', 'Status.b')))).toEqual(
+      [],
+    );
+  });
+
   test.each([
     ['only the type', changelog(listing('Options'))],
     ['another member', changelog(listing('Options.timeout', 'Options.timeoutMsMax', 'Others.timeoutMs'))],
@@ -195,6 +218,6 @@ describe('the changelog', () => {
   });
 
   test('must name the commit of the previous release, where the search ends', () => {
-    expect(() => unlistedBreaks([], changelog(''), 'def67890')).toThrow('def67890');
+    expect(() => listedNames(changelog(''), 'def67890')).toThrow('def67890');
   });
 });
