@@ -120,6 +120,15 @@ test('expands patterns, but not in a name that exists', () => {
   expect(checkAsJson('r?n*/**/[!ab].log').processes).toEqual(['c', 'deep/e']);
 });
 
+test('takes parentheses and braces literally, and the brackets of a folder that exists', () => {
+  for (const [name, run] of Object.entries({ a: 'Ann (late) {1,2}', b: 'Ann late 1', c: 'try [1]', d: 'try 1' })) {
+    mkdirSync(join(folder, run));
+    saved(`${run}/n.log`, linesOf(leads(name)));
+  }
+  expect(checkAsJson('A* (late) {1,2}/*.log').processes).toEqual(['a']);
+  expect(checkAsJson(join(folder, 'try [1]/*.log')).processes).toEqual(['c']);
+});
+
 function checkInSmallHeap(content: string): object {
   const args = ['--max-old-space-size=32', cli, 'check', '--json', saved('heap.jsonl', content)];
   const { status, stdout } = spawnSync(process.execPath, args, { cwd: folder, encoding: 'utf8' });

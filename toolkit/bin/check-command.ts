@@ -5,7 +5,6 @@ import { failure, finish } from '../../src/cli/command-line.ts';
 import { type CheckReport, checkTrace, emptyReport } from '../trace/formats/check-trace.ts';
 import { checkTraceSize, maxTraceMegabytes } from '../trace/formats/trace-files.ts';
 import { checkInChild, isChild, outOfMemory } from './check-process.ts';
-import { findFiles, openFile } from './trace-paths.ts';
 
 const exitStatus: Readonly<Record<CheckReport['result'], number>> = {
   ok: 0,
@@ -35,6 +34,8 @@ function parseVoters(text: string): string[] {
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 async function reportOn(names: readonly string[], voters: Options['voters']): Promise<CheckReport> {
+  // The other commands do not need the packages that expand patterns.
+  const { findFiles, openFile } = await import('./trace-paths.ts');
   let files;
   try {
     const found = findFiles(names);

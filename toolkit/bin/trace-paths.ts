@@ -1,48 +1,14 @@
-/** Finds and opens the files that the arguments of `flotilla check` name. Windows shells do not expand patterns. */
-import { closeSync, type Dirent, existsSync, openSync, readdirSync, readSync, realpathSync, statSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+/** Finds and opens the files that the arguments of `flotilla check` name. */
+import { closeSync, openSync, readSync, realpathSync, statSync } from 'node:fs';
 import { decodeChunks, encodingOf } from '../../signaling-server/operations/text-encoding.ts';
 import type { TraceFile } from '../trace/formats/lines.ts';
-
-const isPattern = (path: string): boolean => /[*?]|\[.+\]/.test(path) && !existsSync(path);
-
-/** Compiles one segment of a pattern. As in a shell, a wildcard does not match a leading dot. */
-function matcherOf(segment: string): RegExp {
-  const source = segment.replaceAll(/\*+|\[!?[\w-]+\]|[$()+.?[\\\]^{|}]/g, (token) => {
-    if (token.startsWith('*')) return '.*';
-    if (token === '?') return '.';
-    return token.length > 1 ? token.replace('!', '^') : `\\${token}`;
-  });
-  return new RegExp(
-    `^${segment.startsWith('.') ? '' : '(?!\\.)'}${source}$`,
-    process.platform === 'win32' ? 'isu' : 'su',
-  );
-}
-
-const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory();
-
-const entriesOf = (folder: string): Dirent[] => readdirSync(folder, { withFileTypes: true });
-
-function withSubfolders(folder: string): string[] {
-  const children = entriesOf(folder).filter((entry) => entry.isDirectory() && !entry.name.startsWith('.'));
-  return [folder, ...children.flatMap(({ name }) => withSubfolders(join(folder, name)))];
-}
-
-function matchesOf(pattern: string): string[] {
-  if (!isPattern(pattern) || dirname(pattern) === pattern) return [pattern];
-  const folders = matchesOf(dirname(pattern)).filter(isFolder);
-  if (basename(pattern) === '**') return folders.flatMap(withSubfolders);
-  const matcher = matcherOf(basename(pattern));
-  return folders.flatMap((folder) =>
-    entriesOf(folder).flatMap(({ name }) => (matcher.test(name) ? [join(folder, name)] : [])),
-  );
-}
+import { filesMatching, isPattern } from './path-patterns.ts';
 
 function expand(argument: string): string[] {
   if (!isPattern(argument)) return [argument];
-  const paths = matchesOf(argument).filter((path) => !isFolder(path));
+  const paths = filesMatching(argument);
   if (paths.length === 0) throw new Error(`No file matches ${argument}.`);
-  return paths.sort();
+  return paths;
 }
 
 function reading<Result>(path: string, read: () => Result): Result {
