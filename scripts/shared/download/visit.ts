@@ -51,7 +51,7 @@ class Recorder {
     session.on('Network.loadingFailed', ({ errorText }) => this.#update(() => (this.#failure = new Error(errorText))));
     session.on('Fetch.requestPaused', ({ requestId, networkId = '', request, responseHeaders = [] }) => {
       const file = request.url.slice(request.url.lastIndexOf('/') + 1);
-      const bytes = Number(responseHeaders.find(({ name }) => name === 'content-length')?.value);
+      const bytes = Number(responseHeaders.find(({ name }) => name.toLowerCase() === 'content-length')?.value);
       this.#update(() => this.#held.set(networkId, { requestId, file, bytes }));
     });
   }

@@ -5,9 +5,9 @@
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:https';
 import { join } from 'node:path';
+import send from 'send';
 import { WebSocketServer } from 'ws';
 
 const [directory = '', port = ''] = process.argv.slice(2);
@@ -24,11 +24,7 @@ const server = createServer({ ...tls, keepAliveTimeout: 60_000 }, (request, resp
     response.writeHead(200, { 'content-type': 'text/html' });
     response.end(`<!doctype html><link rel="icon" href="data:,"><script type="module" src="${name}.js"></script>`);
   } else {
-    readFile(join(directory, `${name}.js`)).then(
-      (script) =>
-        response.writeHead(200, { 'content-type': 'text/javascript', 'cache-control': 'max-age=3600' }).end(script),
-      () => response.writeHead(404).end(),
-    );
+    send(request, pathname, { root: directory, maxAge: '1h' }).pipe(response);
   }
 });
 new WebSocketServer({ server }).on('connection', (socket) => {
