@@ -178,7 +178,7 @@ export const areas: Readonly<Record<string, Area>> = {
     ),
     tests: [
       ...within('test', 'host/sign-out-notice', 'identity/sign-out-notice'),
-      ...within('test', 'host/resigning', 'host/deleted-stores', 'released/sign-outs'),
+      ...within('test', 'host/resigning', 'host/deleted-stores'),
     ],
   },
   'voter-policy': {

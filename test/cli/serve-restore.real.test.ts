@@ -2,8 +2,7 @@
 import { copyFileSync, cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import { WebSocket as NodeSocket } from 'ws';
+import { describe, expect, test } from 'vitest';
 import { freePort } from '../../scripts/shared/free-port.ts';
 import type { Host } from '../../src/host/host.ts';
 import { enterRoom } from '../../src/features/rooms/enter-room.ts';
@@ -13,7 +12,6 @@ import { groupKey } from '../../src/storage/key-value/leveldb-records.ts';
 import { copyBackups } from '../server/backup-copy.ts';
 import { type AuthoredText, sayings, type Sayings } from '../features/access-control/browsers.ts';
 import { list } from '../host/tabs.ts';
-import { released } from '../released/released-code.ts';
 import { freshDirectory, runToEnd, ServerProcess, visitor } from './server-process.ts';
 
 const patiently = { timeout: 60_000 };
@@ -342,41 +340,6 @@ test('a data directory that was rolled back loses nothing that a connected brows
   if (isAdvised()) expect(await deployment.run('--recover', group.id)).toMatchObject({ status: 0 });
   expect(textsOf(await written(ann, group.invite, 'next'))).toEqual(['after the snapshot of the volume', 'next']);
 });
-
-test(
-  'P18 a page of release 3c4d2b2 is not sent the log of a group restored with preserved permissions',
-  long,
-  async () => {
-    const deployment = new Deployment();
-    const server = await deployment.start();
-    const ann = await visitor();
-    const owner = await ann.create(sayings, server.signaling);
-    const file = await deployment.firstBackup(owner);
-    const link = await owner.invites.create();
-    expect(await deployment.run('--restore', file)).toMatchObject({ status: 0 });
-    await untilStopped(owner, 'RECOVERED');
-    await written(ann, link, 'after');
-
-    const open = (url: string): WebSocket => new NodeSocket(url) as unknown as WebSocket;
-    const links = {
-      openWebSocket: open,
-      connect: released.socketConnect({ open, webRtc: null }),
-      configuration: {},
-    };
-    const database = await released.LevelDatabase.open(freshDirectory());
-    const host = await released.openHostWith(database, links);
-    onTestFinished(() => {
-      host.close();
-      return database.close();
-    });
-    const apply = (count: number) => ({ state: count + 1, result: null });
-    const old = await host.join(released.defineMachine({ name: 'sayings', initial: 0, may: 'editor', apply }), link);
-    await expect
-      .poll(async () => JSON.stringify(await old.diagnose()), patiently)
-      .toContain('restored by a newer version');
-    expect(old.status().member.lastIndex).toBe(0);
-  },
-);
 
 test('with --keep-vote, a restart does not wait for the page that was open during the shutdown', long, async () => {
   const deployment = new Deployment();

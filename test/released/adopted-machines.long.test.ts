@@ -1,20 +1,12 @@
 /** Released pages share a group with pages that have adopted their machine, and halt at the first release. */
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { describe, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Group } from '../../src/group/group.ts';
 import type { Host } from '../../src/host/host.ts';
-import { encodeUpgrade, sessionId } from '../../src/machine/log-command.ts';
-import type { defineMachine } from '../../src/machine/reducer.ts';
-import { markSession } from '../../src/machine/releases/fingerprint.ts';
-import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import { cases } from '../cases.ts';
 import { Browsers } from '../features/access-control/browsers.ts';
 import { signalingUrl } from '../host/tabs.ts';
-import { callEntry, commandEntry } from '../machine/log.ts';
 import type { ListMachine } from '../machine/releases/lists.ts';
+import { previous } from './archives.ts';
 import { listProject } from './release-lists.ts';
-import { unpackModules } from './released-package.ts';
 import { builds } from './virtual-hosts.ts';
 
 type List = Group<string[], string, string>;
@@ -60,63 +52,31 @@ class Team extends Browsers {
 
 const five = (item: string): string[] => Array.from({ length: 5 }, () => item);
 
-const creators = (['fece9267', '29316d1d', 'b5a8a54a', 'e52f9690'] as const).slice(0, cases(4));
+test.each([undefined, 'editor'] as const)('C20 is shared until the upgrade, with `may`: %s', async (may) => {
+  const { today, [previous]: released } = builds;
+  const { deployedBy, first, rival, merged } = listProject(may && { may });
+  const deployed = deployedBy(released.defineMachine);
+  const team = new Team();
+  await team.write(await team.load(0, released, deployed), 'created');
+  await team.load(1, released, deployed);
+  const old = await team.load(2, released, deployed);
 
-describe.each(creators)('a group that %s has created', (name) => {
-  test.each([undefined, 'editor'] as const)('C20 is shared until the upgrade, with `may`: %s', async (may) => {
-    const { today, [name]: released } = builds;
-    const { deployedBy, first, rival, merged } = listProject(may && { may });
-    const deployed = deployedBy(released.defineMachine);
-    const team = new Team();
-    await team.write(await team.load(0, released, deployed), 'created');
-    await team.load(1, released, deployed);
-    const old = await team.load(2, released, deployed);
+  const owner = await team.load(0, today, first);
+  await team.write(owner, 'new');
+  await team.write(old, 'old');
+  const shared = ['0', ...five('0:created'), ...five('0:new'), ...five('0:old')];
+  expect([old.state, old.status().member.halted]).toEqual([shared, null]);
+  expect([owner.state, owner.status().member.halted]).toEqual([[...shared, '0>a'], null]);
 
-    const owner = await team.load(0, today, first);
-    await team.write(owner, 'new');
-    await team.write(old, 'old');
-    const shared = ['0', ...five('0:created'), ...five('0:new'), ...five('0:old')];
-    expect([old.state, old.status().member.halted]).toEqual([shared, null]);
-    expect([owner.state, owner.status().member.halted]).toEqual([[...shared, '0>a'], null]);
+  await team.load(1, today, first);
+  await team.outcome(owner.upgrade());
+  await team.write(owner, 'upgraded');
+  expect([old.state, old.status().member.halted]).toMatchObject([shared, upgradeRequired]);
 
-    await team.load(1, today, first);
-    await team.outcome(owner.upgrade());
-    await team.write(owner, 'upgraded');
-    expect([old.state, old.status().member.halted]).toMatchObject([shared, upgradeRequired]);
+  // The log is compacted, so these newcomers halt at a snapshot.
+  expect((await team.load(3, released, deployed)).status().member.halted).toMatchObject(upgradeRequired);
+  expect((await team.load(3, today, rival)).status().member.halted?.message).toContain(first.fingerprint);
 
-    // The log is compacted, so these newcomers halt at a snapshot.
-    expect((await team.load(3, released, deployed)).status().member.halted).toMatchObject(upgradeRequired);
-    expect((await team.load(3, today, rival)).status().member.halted?.message).toContain(first.fingerprint);
-
-    const expected = [...shared, '0>a', ...five('a:upgraded'), 'a>f'];
-    for (const number of [2, 3]) expect((await team.load(number, today, merged)).state).toEqual(expected);
-  });
+  const expected = [...shared, '0>a', ...five('a:upgraded'), 'a>f'];
+  for (const number of [2, 3]) expect((await team.load(number, today, merged)).state).toEqual(expected);
 });
-
-test.each(['3c4d2b2', 'c185246a'] as const)(
-  'C20 %s applies the commands of an adopting page, and halts at its upgrade',
-  async (name) => {
-    const paths = ['machine/replicated-machine.js', 'machine/reducer.js'];
-    const source = unpackModules(name);
-    const modules = await Promise.all(
-      paths.map((path) => import(pathToFileURL(join(source, path)).href) as Promise<object>),
-    );
-    const released = Object.assign({}, ...modules) as {
-      readonly ReplicatedMachine: typeof ReplicatedMachine;
-      readonly defineMachine: typeof defineMachine;
-    };
-    const { deployedBy, first } = listProject();
-    const old = new released.ReplicatedMachine(deployedBy(released.defineMachine));
-    const current = new ReplicatedMachine(first);
-    const session = markSession(sessionId('page', 0), first.fingerprint);
-    const command = commandEntry(first.forProposals(1) as ListMachine, 'x', { index: 1, session });
-    for (const machine of [old, current]) machine.apply(command);
-    old.restore(current.snapshot());
-    expect(old.state).toEqual(['0', '0:x']);
-
-    const upgrade = callEntry(encodeUpgrade(first), { index: 2, session });
-    current.apply(upgrade);
-    expect(old.apply(upgrade)).toMatchObject({ error: upgradeRequired });
-    expect(() => old.restore(current.snapshot())).toThrow(expect.objectContaining(upgradeRequired) as Error);
-  },
-);

@@ -1,10 +1,11 @@
-/** Members with different values of `maxAppendBytes`, in one group with a member of 0.9.0. */
+/** Members with different values of `maxAppendBytes`, in one group with a member of the previous release. */
 import { expect, test } from 'vitest';
 import { signalingUrl, Tabs } from '../host/tabs.ts';
+import { previous } from './archives.ts';
 import { notesBy } from './server-groups.ts';
 import { builds, openHost } from './virtual-hosts.ts';
 
-const { today, '0f70c17e': released } = builds;
+const { today, [previous]: released } = builds;
 const notes = notesBy(today.defineMachine);
 const oldNotes = notesBy(released.defineMachine);
 const largest = { maxAppendBytes: 1024 * 1024 };
@@ -30,7 +31,7 @@ test('each leader sends appends of its own size, which all members accept', asyn
   expect(groups.map(({ state }) => state.length)).toEqual([36, 36, 36]);
 });
 
-test('the largest append of tiny commands stays within the number of fields that 0.9.0 decodes', async () => {
+test('the largest append of tiny commands stays within the number of fields that the previous release decodes', async () => {
   const counter = {
     name: 'counter',
     initial: 0,

@@ -19,8 +19,8 @@ export const releases = [
 ] as const;
 export type Release = (typeof releases)[number];
 
-/** Whether a leader of this release makes commit offers (R28), which came with wire format 1.10. */
-export const makesOffers = (release: Release): boolean => releases.indexOf(release) >= releases.indexOf('fece9267');
+/** The only release that shares a live group with today's code. */
+export const previous = 'fbf8df9a';
 
 const read = (release: Release, name: string): Buffer => readFileSync(new URL(`${release}/${name}`, import.meta.url));
 
@@ -30,9 +30,17 @@ export const madeBy = (release: Release): unknown => JSON.parse(read(release, 'm
 export const decompress = (release: Release, name: string): Uint8Array<ArrayBuffer> =>
   new Uint8Array(brotliDecompressSync(read(release, name)));
 
-/** Writes the files of an archive, which is a MessagePack map from paths to contents, into a directory. */
+/** Returns the files of an archive, which is a MessagePack map from paths to contents. */
+export const filesOf = (release: Release, name: string): Readonly<Record<string, Uint8Array>> =>
+  decode(decompress(release, name)) as Record<string, Uint8Array>;
+
+/** Returns the value of a compressed JSON file. */
+export const readJson = (release: Release, name: string): unknown =>
+  JSON.parse(new TextDecoder().decode(decompress(release, name)));
+
+/** Writes the files of an archive into a directory. */
 export function extract(release: Release, name: string, directory: string): void {
-  for (const [path, bytes] of Object.entries(decode(decompress(release, name)) as Record<string, Uint8Array>)) {
+  for (const [path, bytes] of Object.entries(filesOf(release, name))) {
     mkdirSync(join(directory, dirname(path)), { recursive: true });
     writeFileSync(join(directory, path), bytes);
   }

@@ -1,6 +1,6 @@
 /**
  * Today's `flotilla/server` opens the data directory, the backups and the PostgreSQL schema of release 0.3.0, and
- * the pages and servers of both builds share a group. README.md in this folder describes the groups.
+ * shares those groups with the previous release. README.md in this folder describes the groups.
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,12 +11,14 @@ import * as server from '../../src/server/index.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { polling } from '../server/mounted.ts';
 import { poolFor } from '../server/stores/postgres/fixture.ts';
-import { decompress, extract } from './archives.ts';
+import { decompress, extract, previous } from './archives.ts';
 import { consumedNotes, made, type MadeServer, note, pendingNotes, serverOptions } from './backend-groups.ts';
 import { closedAfterTest, serve, today } from './proxied-server.ts';
-import { importPackage, type Package } from './released-package.ts';
+import { released } from './released-code.ts';
+import type { Package } from './released-package.ts';
 import { notesBy, signedNotesBy } from './server-groups.ts';
 
+const builds = { today, [previous]: released };
 const storedNotes = [...consumedNotes, ...pendingNotes];
 const boardOf = (build: Package) => ({ name: 'Board', machine: signedNotesBy(build.defineMachine) });
 
@@ -95,11 +97,12 @@ async function expectServer(
 }
 
 test.each([
-  ['today', 'c185246a'],
-  ['c185246a', 'today'],
+  ['today', 'today'],
+  ['today', previous],
+  [previous, 'today'],
 ] as const)('a server of %s and pages of %s continue from the directories of c185246a', async (ofServer, ofPages) => {
-  const build = ofServer === 'today' ? today : await importPackage(ofServer);
-  const pages = ofPages === 'today' ? today : await importPackage(ofPages);
+  const build = builds[ofServer];
+  const pages = builds[ofPages];
   const path = extractServer();
   const flotilla = await serve(build, { store: { directory: path('data') } });
   await expectServer(flotilla, { build, pages }, made.directory, path('ann'));
@@ -107,15 +110,15 @@ test.each([
 
 test.each([
   ['today', 'today'],
-  ['today', 'c185246a'],
-  ['c185246a', 'today'],
+  ['today', previous],
+  [previous, 'today'],
 ] as const)('P30 with a server of %s, a readmitted page of %s sends no queued command', async (ofServer, ofPage) => {
-  const build = ofServer === 'today' ? today : await importPackage(ofServer);
-  const pages = ofPage === 'today' ? today : await importPackage(ofPage);
+  const build = builds[ofServer];
+  const pages = builds[ofPage];
   let isDown = false;
   const flotilla = await serve(build, {
     store: { directory: temporaryFolder() },
-    authorize: () => (isDown ? server.notNow : { user: 'ann', role: 'editor' }),
+    authorize: () => (isDown ? build.notNow : { user: 'ann', role: 'editor' }),
     log: () => undefined,
   });
   const backend = await closedAfterTest(flotilla.open(boardOf(build)));
@@ -125,25 +128,18 @@ test.each([
   const first = await open();
   await first.propose('before');
   first.close();
-  await backend.people.remove('ann');
+  await backend.users.remove('ann');
 
   isDown = true;
-  // A released server has no `notNow`, so its proxy fails instead.
-  if (build !== today) vi.mocked(fetch).mockResolvedValueOnce(new Response(null, { status: 502 }));
-  // A released page waits for its server if it has not applied its stored log by the time that the call checks it.
-  const waiting = await closedAfterTest(pages.openRoom({ ...options, ...(pages !== today && { atOnce: true }) }));
+  const waiting = await open();
   const queued = waiting.propose('queued').catch((error: unknown) => error);
   await expect.poll(() => database.waiting(first.id, first.id), polling).toBe(1);
-  if (build === today) {
-    await expect.poll(() => waiting.status().cause, polling).toEqual({ kind: 'server-refused', reason: 'unavailable' });
-    waiting.close();
-  }
+  await expect.poll(() => waiting.status().cause, polling).toEqual({ kind: 'server-refused', reason: 'unavailable' });
+  waiting.close();
   isDown = false;
-  // A released server does not ask the page to discard anything, so the page must have learned of its removal.
-  expect(await queued).toMatchObject({ outcome: build === today ? 'unknown' : 'not-done' });
+  expect(await queued).toMatchObject({ outcome: 'unknown' });
 
-  await backend.people.readmit('ann');
-  if (pages !== today) await expect(open()).rejects.toThrow('Reload the page');
+  await backend.users.readmit('ann');
   expect(await (await open()).propose('after')).toBe(2);
 });
 
@@ -179,23 +175,25 @@ test.skipIf(!hasPostgres)('a server continues from the PostgreSQL schema of c185
   await expectServer(flotilla, { build: today, pages: today }, made.postgres);
 });
 
-test.skipIf(!hasPostgres)('a process of c185246a shares a schema that was created and repaired today', async () => {
-  await using cluster = await TemporaryPostgres.create();
-  const release = await importPackage('c185246a');
-  const start = (build: Package, schema: string) =>
-    build.createServer({ ...serverOptions, store: server.postgres(poolFor(cluster.url()), { schema }) });
-  const add = async (flotilla: server.FlotillaServer, build: Package): Promise<number> => {
-    await using group = await flotilla.open({ name: 'ledger', machine: notesBy(build.defineMachine) });
-    return await group.propose('note');
-  };
-  const first = await start(today, 'original');
-  await add(first, today);
-  await first.close();
-  await cluster.query('ALTER SCHEMA original RENAME TO renamed');
+test.skipIf(!hasPostgres)(
+  'a process of the previous release shares a schema that was created and repaired today',
+  async () => {
+    await using cluster = await TemporaryPostgres.create();
+    const start = (build: Package, schema: string) =>
+      build.createServer({ ...serverOptions, store: server.postgres(poolFor(cluster.url()), { schema }) });
+    const add = async (flotilla: server.FlotillaServer, build: Package): Promise<number> => {
+      await using group = await flotilla.open({ name: 'ledger', machine: notesBy(build.defineMachine) });
+      return await group.propose('note');
+    };
+    const first = await start(today, 'original');
+    await add(first, today);
+    await first.close();
+    await cluster.query('ALTER SCHEMA original RENAME TO renamed');
 
-  await using current = await start(today, 'renamed');
-  await using old = await start(release, 'renamed');
-  expect(await add(old, release)).toBe(2);
-  await old.close();
-  expect(await add(current, today)).toBe(3);
-});
+    await using current = await start(today, 'renamed');
+    await using old = await start(released, 'renamed');
+    expect(await add(old, released)).toBe(2);
+    await old.close();
+    expect(await add(current, today)).toBe(3);
+  },
+);

@@ -1,15 +1,15 @@
 /** Today's code opens the checkpoint, the key-value store and the gzipped export of release 0.3.0. */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { decode } from '@msgpack/msgpack';
 import { expect, onTestFinished, test } from 'vitest';
 import { defineMachine, definePersistentMachine, type GroupId, type MachineDefinition } from '../../src/index.ts';
 import { importStore, LevelDatabase, openNodeHost } from '../../src/node/index.ts';
-import { createMemoryStore, type Database, openDatabase } from '../../src/storage/key-value/index.ts';
+import type { Database } from '../../src/storage/key-value/index.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { extract } from './archives.ts';
 import { clientNotes, made } from './backend-groups.ts';
 import { Journal } from './journal.ts';
+import { openKeyValues } from './key-value-stores.ts';
 import { notesBy } from './server-groups.ts';
 
 const notes = notesBy(defineMachine);
@@ -62,10 +62,8 @@ test('a persistent machine without its database is rebuilt from the snapshot and
 });
 
 test('a key-value store opens with its group', async () => {
-  const values = decode(readFileSync(join(extractClients(), 'key-values.msgpack'))) as Record<string, Uint8Array>;
-  const store = createMemoryStore();
-  await store.write(Object.entries(values).map(([key, value]) => ({ key, value: new Uint8Array(value) })));
-  const group = await openStored(await openDatabase({ name: 'released', store }), notes, made.clients.keyValue);
+  const database = await openKeyValues('c185246a', 'clients.br', 'key-values.msgpack');
+  const group = await openStored(database, notes, made.clients.keyValue);
   expect(await group.propose('today')).toBe(clientNotes.length + 1);
   expect(group.state).toEqual([...clientNotes, 'today']);
 });

@@ -1,8 +1,4 @@
-/**
- * R28, Q10: members that ask for early commits share a group with each release, over WebRTC and through servers.
- * Release 0.1.0 runs only in a browser: see `e2e/released-early-commit.spec.ts`.
- */
-import { join } from 'node:path';
+/** R28, Q10: members that ask for early commits share a group with the previous release, also through servers. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { WebSocket as NodeSocket } from 'ws';
 import * as webrtc from 'node-datachannel';
@@ -21,14 +17,11 @@ import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
 import { FaultyLink, type LinkFaults, noFaults } from '../../toolkit/testing/faulty-link.ts';
 import { freshDirectory, ServerProcess } from '../cli/server-process.ts';
 import { EarlyCommits } from '../early-commits.ts';
-import { makesOffers, releases } from './archives.ts';
-import { released } from './released-code.ts';
-import { importPackage, unpackModules } from './released-package.ts';
+import { released, releasedCli } from './released-code.ts';
 import { notesBy } from './server-groups.ts';
 
 type Notes = Group<readonly string[], string, number>;
 type Options = OpeningOptions<unknown>;
-type NodeRelease = Parameters<typeof unpackModules>[0];
 /** The address at which to create a group, or a member whose group to join. */
 type Target = string | Pick<Notes, 'invite'>;
 
@@ -45,15 +38,14 @@ async function enter(host: Host, define: typeof defineMachine, target: Target, o
   return group;
 }
 
-async function openReleased(release: NodeRelease, target: Target, options: Options = {}): Promise<Notes> {
-  const build = release === '3c4d2b2' ? released : await importPackage(release);
-  const database = await build.LevelDatabase.open(freshDirectory());
-  const host = await build.openNodeHost({ database, iceServers: [] });
+async function openReleased(target: Target, options: Options = {}): Promise<Notes> {
+  const database = await released.LevelDatabase.open(freshDirectory());
+  const host = await released.openNodeHost({ database, iceServers: [] });
   onTestFinished(() => {
     host.close();
     return database.close();
   });
-  return enter(host, build.defineMachine, target, options);
+  return enter(host, released.defineMachine, target, options);
 }
 
 /** Opens a current member that asks for early commits. Its end of a link simulates the faults of both directions. */
@@ -112,24 +104,24 @@ async function writeAndRead(...members: readonly Notes[]): Promise<void> {
 }
 
 /** Opens three voters: a current leader, a current follower and a released one. */
-async function underCurrentLeader(release: NodeRelease, leaderOptions: Options = {}) {
+async function underCurrentLeader(leaderOptions: Options = {}) {
   const leader = await openAsking(await signalingUrl(), { ...manual, ...leaderOptions });
   const follower = await openAsking(leader.group, manual);
-  const old = await openReleased(release, leader.group, manual);
+  const old = await openReleased(leader.group, manual);
   await promote(leader.group, follower.group, old);
   return { leader, follower, old };
 }
 
-describe.each(releases.filter((release) => release !== '9e36701'))('release %s', (release) => {
+describe('the previous release', () => {
   test('leads voters and a guest that ask, and they get offers once a current member succeeds it', async () => {
-    const old = await openReleased(release, await signalingUrl(), manual);
+    const old = await openReleased(await signalingUrl(), manual);
     const one = await openAsking(old, manual);
     const other = await openAsking(old, manual);
     const guest = await openAsking(old, { ...manual, guest: true });
     await promote(old, one.group, other.group);
     await writeAndRead(old, one.group, other.group, guest.group);
     expect(old.status().member.role).toBe('leader');
-    expect([one, other, guest].some(({ early }) => early.offers > 0)).toBe(makesOffers(release));
+    expect([one, other, guest].some(({ early }) => early.offers > 0)).toBe(true);
 
     old.close();
     await writeAndRead(one.group, other.group, guest.group);
@@ -138,7 +130,7 @@ describe.each(releases.filter((release) => release !== '9e36701'))('release %s',
   });
 
   test('reads a command that only a current follower knows to be committed', async () => {
-    const { leader, follower, old } = await underCurrentLeader(release);
+    const { leader, follower, old } = await underCurrentLeader();
     // The command takes seconds to reach the released voter, which meanwhile confirms reads: heartbeats overtake it.
     leader.disturb((peer) => (peer === follower.linkId ? { delayMs: 600 } : { bytesPerSecond: 10_000 }));
     const command = 'x'.repeat(40_000);
@@ -149,7 +141,7 @@ describe.each(releases.filter((release) => release !== '9e36701'))('release %s',
 
   test('succeeds a current leader, and keeps the command that a follower has committed early', async () => {
     // With this timeout, the leader steps down only after seconds without acknowledgements.
-    const { leader, follower, old } = await underCurrentLeader(release, {
+    const { leader, follower, old } = await underCurrentLeader({
       timing: { heartbeatIntervalMs: 100, electionTimeoutMs: 5000 },
     });
     leader.disturb(() => ({ isReceivingCut: true }));
@@ -172,12 +164,12 @@ describe.each(releases.filter((release) => release !== '9e36701'))('release %s',
   });
 
   test('as a server, leads members and a guest that ask', async () => {
-    const server = await ServerProcess.startWith(join(unpackModules(release), 'node/cli.js'), freshDirectory());
+    const server = await ServerProcess.startWith(releasedCli, freshDirectory());
     const creator = await openAsking(server.signaling);
     await expect.poll(() => creator.group.status().member.role, patiently).toBe('follower');
     const members = [creator, await openAsking(creator.group), await openAsking(creator.group, { guest: true })];
     await writeAndRead(...members.map(({ group }) => group));
-    expect(members.some(({ early }) => early.offers > 0)).toBe(makesOffers(release));
+    expect(members.some(({ early }) => early.offers > 0)).toBe(true);
   });
 
   test("follows today's server, and reads each command that another member has committed early", async () => {
@@ -185,7 +177,7 @@ describe.each(releases.filter((release) => release !== '9e36701'))('release %s',
     const creator = await openAsking(server.signaling);
     await expect.poll(() => creator.group.status().member.role, patiently).toBe('follower');
     const second = await openAsking(creator.group);
-    const old = await openReleased(release, creator.group);
+    const old = await openReleased(creator.group);
     for (const { disturb } of [creator, second]) disturb(() => ({ delayMs: 100 }));
     await writeAndRead(creator.group, second.group, old);
     for (const { early } of [creator, second]) expect(early.count).toBeGreaterThan(0);

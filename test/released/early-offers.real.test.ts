@@ -5,7 +5,7 @@ import { defineMachine } from '../../src/machine/reducer.ts';
 import * as node from '../../src/node/index.ts';
 import { freshDirectory } from '../cli/server-process.ts';
 import { released } from './released-code.ts';
-import { importPackage, type Package } from './released-package.ts';
+import type { Package } from './released-package.ts';
 import { notesBy } from './server-groups.ts';
 
 type Build = Pick<Package, 'defineMachine' | 'LevelDatabase' | 'openNodeHost'>;
@@ -43,30 +43,15 @@ async function meet(first: Build, second: Build, signalingUrl: string): Promise<
   }
 }
 
-test.each([
-  '3c4d2b2',
-  'c185246a',
-  'e52f9690',
-  'b5a8a54a',
-  '29316d1d',
-  'fece9267',
-  'f9bebdbc',
-  '0f70c17e',
-  '03f91977',
-] as const)(
-  'a host of %s connects to a current one, as the newcomer and as the greeted host',
-  { timeout: 180_000 },
-  async (release) => {
-    const old = release === '3c4d2b2' ? released : await importPackage(release);
-    const server = await createSignalingServer({ port: 0 });
-    onTestFinished(() => server.close());
-    for (const [first, second] of [
-      [today, old],
-      [old, today],
-    ] as const) {
-      // The ids are random, so the hosts meet until both orders have occurred.
-      const orders = new Set<boolean>();
-      while (orders.size < 2) orders.add((await meet(first, second, server.url)).firstOffers);
-    }
-  },
-);
+test('a host of the previous release connects to a current one, as the newcomer and as the greeted host', async () => {
+  const server = await createSignalingServer({ port: 0 });
+  onTestFinished(() => server.close());
+  for (const [first, second] of [
+    [today, released],
+    [released, today],
+  ] as const) {
+    // The ids are random, so the hosts meet until both orders have occurred.
+    const orders = new Set<boolean>();
+    while (orders.size < 2) orders.add((await meet(first, second, server.url)).firstOffers);
+  }
+}, 180_000);

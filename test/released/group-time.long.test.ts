@@ -1,4 +1,4 @@
-/** C18: today's code continues the group time that release 0.5.0 has saved or sent, and the reverse. */
+/** C18: today's code continues the group time that 0.5.0 has saved, and shares it with the previous release. */
 import { assert, expect, onTestFinished, test } from 'vitest';
 import type { ApplyContext, GroupId } from '../../src/index.ts';
 import { LevelDatabase } from '../../src/node/index.ts';
@@ -6,7 +6,7 @@ import { signalingUrl, Tabs } from '../host/tabs.ts';
 import { timers } from '../machine/timers.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { extract, madeBy } from './archives.ts';
-import { builds, openHost, pairsSince } from './virtual-hosts.ts';
+import { builds, mixedPairs, openHost } from './virtual-hosts.ts';
 
 const made = madeBy('b5a8a54a') as { readonly timers: { readonly id: GroupId; readonly elapsedMs: number } };
 
@@ -34,7 +34,7 @@ const stopwatch = {
   apply: (last: number, _: null, { time }: ApplyContext) => ({ state: time, result: time - last }),
 };
 
-test.each(pairsSince('b5a8a54a'))(
+test.each(mixedPairs)(
   'a leader of %s continues the time that a follower of %s has measured',
   async (ofLeader, ofFollower) => {
     const tabs = new Tabs();

@@ -1,15 +1,16 @@
-/** Halted and working tabs of 0.8.0 and of today's code, in one browser and in one group. */
+/** Halted and working tabs of the previous release and of today's code, in one browser and in one group. */
 import { describe, expect, test } from 'vitest';
 import type { Group } from '../../src/group/group.ts';
 import type { Host } from '../../src/host/host.ts';
 import { TestBrowser } from '../host/browser.ts';
 import { signalingUrl, Tabs } from '../host/tabs.ts';
 import { type ListMachine, release } from '../machine/releases/lists.ts';
+import { previous } from './archives.ts';
 import { builds, openHost } from './virtual-hosts.ts';
 
 type Build = (typeof builds)['today'];
 
-const { today, f9bebdbc: released } = builds;
+const { today, [previous]: released } = builds;
 
 /** Defines a release without parents, so that it halts in a group of any other. */
 function listOf(build: Build, label: string, version: number): ListMachine {
@@ -34,7 +35,7 @@ function openTab(tabs: Tabs, browser: TestBrowser, number: number, build: Build)
 }
 
 describe.each([
-  ['0.8.0', released, today],
+  ['the previous release', released, today],
   ['today', today, released],
 ])('beside a halted tab of %s', (_, haltedBuild, workingBuild) => {
   test.each([1001, 1003])('C27 a tab of the other release keeps the store from version %i', async (version) => {
@@ -54,26 +55,29 @@ describe.each([
   });
 });
 
-test.each([1001, 1003])('C28 a learner of 0.8.0 takes over from a halted leader of version %i', async (version) => {
-  const tabs = new Tabs();
-  const hosts: Host[] = [];
-  const load = async (number: number, build: Build, machine: ListMachine, invite?: string) => {
-    const host = (hosts[number] = openHost(tabs, number, build));
-    const group: Group<string[], string, string> = await tabs.opened(
-      invite ? host.join(machine, invite) : host.create(machine, signalingUrl),
-    );
-    await tabs.pass(15_000);
-    return group;
-  };
-  const first = await load(0, today, listOf(today, 'a', 1002));
-  await tabs.outcome(first.propose('x'));
-  await load(1, today, listOf(today, 'a', 1002), first.invite);
-  await load(2, released, listOf(released, 'a', 1002), first.invite);
-  for (const host of hosts.toReversed()) {
-    host.close();
-    await tabs.pass(5000);
-  }
-  await load(0, today, listOf(today, 'b', version), first.invite);
-  const learner = await load(2, released, listOf(released, 'a', 1002), first.invite);
-  expect(await tabs.outcome(learner.propose('y'))).toBe('a:y');
-});
+test.each([1001, 1003])(
+  'C28 a learner of the previous release takes over from a halted leader of version %i',
+  async (version) => {
+    const tabs = new Tabs();
+    const hosts: Host[] = [];
+    const load = async (number: number, build: Build, machine: ListMachine, invite?: string) => {
+      const host = (hosts[number] = openHost(tabs, number, build));
+      const group: Group<string[], string, string> = await tabs.opened(
+        invite ? host.join(machine, invite) : host.create(machine, signalingUrl),
+      );
+      await tabs.pass(15_000);
+      return group;
+    };
+    const first = await load(0, today, listOf(today, 'a', 1002));
+    await tabs.outcome(first.propose('x'));
+    await load(1, today, listOf(today, 'a', 1002), first.invite);
+    await load(2, released, listOf(released, 'a', 1002), first.invite);
+    for (const host of hosts.toReversed()) {
+      host.close();
+      await tabs.pass(5000);
+    }
+    await load(0, today, listOf(today, 'b', version), first.invite);
+    const learner = await load(2, released, listOf(released, 'a', 1002), first.invite);
+    expect(await tabs.outcome(learner.propose('y'))).toBe('a:y');
+  },
+);

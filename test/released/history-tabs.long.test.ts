@@ -1,13 +1,11 @@
-/** The history code of 0.9.0, which writes as the primary tab and knows of no other writer, beside today's. */
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
+/** The history code of the previous release beside today's. */
 import { expect, test } from 'vitest';
 import { openTabs, type TabCode, today, withoutOption } from '../features/history/browser-tabs.ts';
 import { type Page, statesOf } from '../features/history/notes.ts';
-import { unpackModules } from './released-package.ts';
+import { previous } from './archives.ts';
+import { importChunks } from './released-package.ts';
 
-const chunk = pathToFileURL(join(unpackModules('0f70c17e'), '../chunks/history-feature.js'));
-const { createHistory: released } = (await import(chunk.href)) as { createHistory: TabCode };
+const { createHistory: released } = await importChunks<{ createHistory: TabCode }>(previous, 'history-feature');
 
 const textsOf = async ({ group }: Page): Promise<string[]> => (await statesOf(group)).map(String);
 
@@ -36,7 +34,7 @@ test('K22 simultaneous writes of both releases leave 50 states', async () => {
   expect(new Set(await textsOf(a)).size).toBe(50);
 });
 
-test('K22 a tab that was frozen repeats none of the states of 0.9.0', async () => {
+test('K22 a tab that was frozen repeats none of the states of the previous release', async () => {
   const { cluster, a, b, edit } = await openTabs([released, today]);
   await edit(a, 'a');
   const frozen = await b.freeze();
@@ -46,7 +44,7 @@ test('K22 a tab that was frozen repeats none of the states of 0.9.0', async () =
   expect(await textsOf(b)).toEqual(['a', 'a,b', '', 'c']);
 });
 
-test('K22 a tab of 0.9.0 continues the history when it takes over', async () => {
+test('K22 a tab of the previous release continues the history when it takes over', async () => {
   const { a, b, edit } = await openTabs([today, released]);
   await edit(a, 'a', 'b');
   await a.close();
@@ -54,8 +52,19 @@ test('K22 a tab of 0.9.0 continues the history when it takes over', async () => 
   expect(await textsOf(b)).toEqual(['a', 'a,b', 'a,b,c']);
 });
 
-test('K23 a tab that lags writes no state back after a `clear` of 0.9.0', async () => {
-  const { cluster, a, b, c, edit } = await openTabs([withoutOption, released, today]);
+/** The `clear` of 0.9.0 has stored its time, but no position in the log. */
+const clearsWithoutPosition: TabCode = (context, generation) => {
+  const { history, ...feature } = withoutOption(context, generation);
+  const { database, clock } = context.platform;
+  const store = typeof database.history === 'function' ? database.history(context.record.group) : expect.fail();
+  return { ...feature, history: { ...history, clear: () => store.clear(clock.wallTime()) } };
+};
+
+test.each([
+  ['the previous release', released],
+  ['0.9.0', clearsWithoutPosition],
+])('K23 a tab that lags writes no state back after a `clear` of %s', async (_, code) => {
+  const { cluster, a, b, c, edit } = await openTabs([withoutOption, code, today]);
   await a.propose('secret');
   await cluster.advance(100);
   const frozen = await c.freeze();

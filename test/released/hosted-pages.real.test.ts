@@ -1,12 +1,11 @@
-/** A page of release 0.3.0, without WebRTC, in a group on today's server. */
+/** A page of the previous release, without WebRTC, in a group on today's server. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { freshDirectory, until, visitor } from '../cli/server-process.ts';
 import { type List, list } from '../host/tabs.ts';
 import { guarded, guardedAt2, listAt } from '../server/backend/backend-machines.ts';
 import { createInPage, mount, polling } from '../server/mounted.ts';
-import { importPackage } from './released-package.ts';
+import { released } from './released-code.ts';
 
-const released = await importPackage('c185246a');
 const definition = {
   name: 'list',
   initial: [] as string[],
@@ -24,7 +23,7 @@ async function joinAsReleased(invite: string, machine: typeof list): Promise<Lis
   return group;
 }
 
-test('U1 U2 the presence of a released page is relayed with its user, and that of the backend is not', async () => {
+test('U1 U2 presence is relayed with its user to and from a released page, and that of the backend is not', async () => {
   const { flotilla } = await mount();
   const backend = await flotilla.open({ name: 'board', machine: guarded });
   backend.presence.set('backend');
@@ -34,7 +33,8 @@ test('U1 U2 the presence of a released page is relayed with its user, and that o
   page.presence.set('new');
   await expect.poll(() => page.presence.others, polling).toMatchObject([{ user: old.me?.id, value: 'old' }]);
   expect(await old.propose('a')).toBe(1);
-  expect([old.presence.others, backend.presence.others]).toEqual([[], []]);
+  await expect.poll(() => old.presence.others, polling).toMatchObject([{ user: page.me?.id, value: 'new' }]);
+  expect(backend.presence.others).toEqual([]);
 });
 
 test.each([
@@ -51,7 +51,7 @@ test.each([
   const backend = await server.flotilla.open({ name: 'board', machine });
   if (behaviour === 'leads') await old.members.transferLeadership(old.memberId);
   await backend.upgrade();
-  await until(old, ({ member }) => member.outgrown?.code === 'UPGRADE_REQUIRED');
+  await until(old, ({ member }) => member.halted?.code === 'UPGRADE_REQUIRED');
   expect(await backend.propose('a')).toBe(1);
 
   const page = await (await visitor()).join(machine, invite);

@@ -1,4 +1,4 @@
-/** Released servers host a group whose machine has releases, and its backups keep the release. */
+/** Servers of the previous release host a group whose machine has releases, and its backups keep the release. */
 import { execFile } from 'node:child_process';
 import { openAsBlob, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ import { compileCommand } from '../compiled-command.ts';
 import type { ListMachine } from '../machine/releases/lists.ts';
 import { startWorker, workerEntry } from '../server/edge/hosting.ts';
 import { type ListProject, listProject } from './release-lists.ts';
-import { unpackModules } from './released-package.ts';
+import { releasedCli, releasedEntry } from './released-code.ts';
 
 type List = Group<string[], string, string>;
 
@@ -73,8 +73,6 @@ async function adoptAndUpgrade({ deployedBy, first }: ListProject, owner: Browse
   expect(await page.propose('adopted', patient)).toBe('0');
   await page.upgrade(patient);
   for (const item of padded) await page.propose(item, patient);
-  // A backup of 0.2.0 ends at the stored commit index, which only a further entry advances.
-  await page.upgrade(patient);
   return invite;
 }
 
@@ -100,53 +98,35 @@ async function upgradeToMerge({ merged }: ListProject, owner: Browser, invite: s
 
 describe.each([undefined, 'editor'] as const)('with `may`: %s', (may) => {
   const project = listProject(may && { may });
-  const servers = [
-    '3c4d2b2',
-    'c185246a',
-    'e52f9690',
-    'b5a8a54a',
-    '29316d1d',
-    'fece9267',
-    'f9bebdbc',
-    '0f70c17e',
-    '03f91977',
-  ] as const;
 
-  test.each(servers)(
-    'C20 `flotilla serve` of %s upgrades, compacts, restarts, backs up and restores a group',
-    async (release) => {
-      const cli = join(unpackModules(release), 'node/cli.js');
-      const [data = '', backups = '', newData = ''] = Array.from({ length: 3 }, freshDirectory);
-      const listening = ['--host', '127.0.0.1', '--port', String(await freePort())];
-      const backupsOf = (id: string): string[] => readdirSync(backups).filter((name) => name.startsWith(id));
-      const owner = new Browser();
-      const server = await ServerProcess.startWith(cli, data, ...listening);
-      const invite = await adoptAndUpgrade(project, owner, server.address);
-      await server.end('SIGKILL');
-      owner.close();
+  test('C20 the released `flotilla serve` upgrades, compacts, restarts, backs up and restores a group', async () => {
+    const [data = '', backups = '', newData = ''] = Array.from({ length: 3 }, freshDirectory);
+    const listening = ['--host', '127.0.0.1', '--port', String(await freePort())];
+    const backupsOf = (id: string): string[] =>
+      readdirSync(backups).filter((name) => name.startsWith(id) && name.endsWith('.flotilla'));
+    const owner = new Browser();
+    const server = await ServerProcess.startWith(releasedCli, data, ...listening);
+    const invite = await adoptAndUpgrade(project, owner, server.address);
+    await server.end('SIGKILL');
+    owner.close();
 
-      // A server backs up a group that has no backup when it first opens it.
-      const restarted = await ServerProcess.startWith(cli, data, ...listening, '--backup', backups);
-      const { id } = await owner.join(project.first, invite);
-      await expectHosted(project, invite);
-      await expect.poll(() => backupsOf(id), polling).not.toEqual([]);
-      await restarted.end('SIGKILL');
-      owner.close();
+    // A server backs up a group that has no backup when it first opens it.
+    const restarted = await ServerProcess.startWith(releasedCli, data, ...listening, '--backup', backups);
+    const { id } = await owner.join(project.first, invite);
+    await expectHosted(project, invite);
+    await expect.poll(() => backupsOf(id), polling).not.toEqual([]);
+    await restarted.end('SIGKILL');
+    owner.close();
 
-      // 0.2.0 has no backup of its keys, so it can only roll one group back to a file.
-      const [target, source] =
-        release === '3c4d2b2' ? [data, join(backups, backupsOf(id)[0] ?? '')] : [newData, backups];
-      await ServerProcess.startWith(cli, target, ...listening, '--backup', backups);
-      await run(cli, 'serve', '--data', target, '--restore', source);
-      const waiting = await owner.join(project.merged, invite);
-      await expect.poll(() => waiting.status().member.stopped?.code, polling).toBe('RECOVERED');
-      await upgradeToMerge(project, owner, invite);
-    },
-    240_000,
-  );
+    await ServerProcess.startWith(releasedCli, newData, ...listening, '--backup', backups);
+    await run(releasedCli, 'serve', '--data', newData, '--restore', backups);
+    const waiting = await owner.join(project.merged, invite);
+    await expect.poll(() => waiting.status().member.stopped?.code, polling).toBe('RECOVERED');
+    await upgradeToMerge(project, owner, invite);
+  }, 240_000);
 
-  test('C20 the hosting Worker of fece9267 upgrades, compacts and restarts a group', async () => {
-    const entry = workerEntry('', 'hostingWorker', join(unpackModules('fece9267'), 'edge/index.js'));
+  test('C20 the released hosting Worker upgrades, compacts and restarts a group', async () => {
+    const entry = workerEntry('', 'hostingWorker', releasedEntry('edge/index.js'));
     const workerd = await startWorker(entry);
     const owner = new Browser();
     const invite = await adoptAndUpgrade(project, owner, await workerd.address('/signaling'));
@@ -186,7 +166,7 @@ describe.each([false, true])('an export (with a snapshot: %s)', (hasSnapshot) =>
 
   test.each([
     ['today', todaysCli],
-    ['fece9267', join(unpackModules('fece9267'), 'node/cli.js')],
+    ['the previous release', releasedCli],
   ])('C20 keeps its release when `flotilla inspect` of %s imports and exports it', async (_, cli) => {
     const [file, again, directory] = ['file', 'again', 'store'].map((name) => join(freshDirectory(), name)) as [
       string,

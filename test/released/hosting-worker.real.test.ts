@@ -1,12 +1,11 @@
-/** The hosting Worker replaces the Worker of a release, and is rolled back to it, in workerd. */
-import { join } from 'node:path';
+/** The hosting Worker replaces the Worker of the previous release, and is rolled back to it, in workerd. */
 import { expect, onTestFinished, test } from 'vitest';
 import * as today from '../../src/node/index.ts';
 import { startWorker, workerEntry } from '../server/edge/hosting.ts';
 import { list, listBy } from '../server/edge/machines.ts';
 import type { List } from '../server/edge/pages.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
-import { importPackage, unpackModules } from './released-package.ts';
+import { released, releasedEntry } from './released-code.ts';
 
 const patient = { timeoutMs: 40_000 };
 
@@ -16,13 +15,8 @@ async function opened(opening: Promise<List>): Promise<List> {
   return group;
 }
 
-test('keeps a room, a link and an open page of 29316d1d through a deployment, a rollback and a redeployment', async () => {
-  const released = await importPackage('29316d1d');
-  const signalingEntry = workerEntry(
-    '',
-    'signalingWorker',
-    join(unpackModules('29316d1d'), 'server/edge/signaling/index.js'),
-  );
+test('keeps a room, a link and a released page through a deployment, a rollback and a redeployment', async () => {
+  const signalingEntry = workerEntry('', 'signalingWorker', releasedEntry('server/edge/signaling/index.js'));
   const hostingEntry = workerEntry();
   const workerd = await startWorker(signalingEntry);
   const room = { name: 'kitchen', password: 'a long password for the kitchen' };
@@ -56,29 +50,24 @@ test('keeps a room, a link and an open page of 29316d1d through a deployment, a 
   }
 }, 120_000);
 
-test.each(['fece9267', 'f9bebdbc', '0f70c17e', '03f91977'] as const)(
-  "the hosting Worker of %s and today's continue each other's group, under pages of both",
-  async (release) => {
-    const released = await importPackage(release);
-    const releasedEntry = workerEntry('', 'hostingWorker', join(unpackModules(release), 'edge/index.js'));
-    const workerd = await startWorker(releasedEntry);
-    const common = { server: await workerd.address('/signaling'), storage: 'memory', earlyCommit: true } as const;
-    const old = { ...common, machine: listBy(released.defineMachine) };
-    const oldPage = await opened(released.createGroup(old));
-    await expect.poll(() => ![null, oldPage.memberId].includes(oldPage.status().member.leader)).toBe(true);
-    const { invite } = oldPage;
-    await oldPage.propose('before');
+test("the released hosting Worker and today's continue each other's group, under pages of both", async () => {
+  const releasedWorker = workerEntry('', 'hostingWorker', releasedEntry('edge/index.js'));
+  const workerd = await startWorker(releasedWorker);
+  const common = { server: await workerd.address('/signaling'), storage: 'memory', earlyCommit: true } as const;
+  const old = { ...common, machine: listBy(released.defineMachine) };
+  const oldPage = await opened(released.createGroup(old));
+  await expect.poll(() => ![null, oldPage.memberId].includes(oldPage.status().member.leader)).toBe(true);
+  const { invite } = oldPage;
+  await oldPage.propose('before');
 
-    await workerd.deploy(workerEntry());
-    const page = await opened(today.joinGroup({ ...common, machine: list, invite }));
-    for (const each of [oldPage, page]) await each.propose('updated', patient);
-    await workerd.deploy(releasedEntry);
-    for (const each of [oldPage, page]) await each.propose('rolled back', patient);
-    for (const each of [oldPage, page]) each.close();
+  await workerd.deploy(workerEntry());
+  const page = await opened(today.joinGroup({ ...common, machine: list, invite }));
+  for (const each of [oldPage, page]) await each.propose('updated', patient);
+  await workerd.deploy(releasedWorker);
+  for (const each of [oldPage, page]) await each.propose('rolled back', patient);
+  for (const each of [oldPage, page]) each.close();
 
-    const newcomer = await opened(released.joinGroup({ ...old, invite }));
-    await newcomer.barrier();
-    expect(newcomer.state).toEqual(['before', 'updated', 'updated', 'rolled back', 'rolled back']);
-  },
-  120_000,
-);
+  const newcomer = await opened(released.joinGroup({ ...old, invite }));
+  await newcomer.barrier();
+  expect(newcomer.state).toEqual(['before', 'updated', 'updated', 'rolled back', 'rolled back']);
+}, 120_000);

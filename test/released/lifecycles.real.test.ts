@@ -1,6 +1,6 @@
 /**
  * Today's code opens what release 0.4.0 has stored about scheduled commands, erasure, merged recoveries and former
- * groups, and shares those groups with 0.4.0 to 0.6.0. README.md in this folder describes them.
+ * groups, and shares those groups with the previous release. README.md in this folder describes them.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,10 +14,11 @@ import { withDue } from '../machine/timers.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { createInPage, polling } from '../server/mounted.ts';
 import { openStore, poolFor, usePostgres } from '../server/stores/postgres/fixture.ts';
-import { extract, madeBy } from './archives.ts';
+import { extract, madeBy, previous } from './archives.ts';
 import { note } from './backend-groups.ts';
 import { closedAfterTest, serve, today } from './proxied-server.ts';
-import { importPackage, type Package } from './released-package.ts';
+import { released } from './released-code.ts';
+import type { Package } from './released-package.ts';
 import { signedNotesBy } from './server-groups.ts';
 
 vi.setConfig({ testTimeout: 90_000 });
@@ -35,16 +36,7 @@ interface Made {
 }
 
 const made = madeBy('e52f9690') as Readonly<Record<StoreKind, Made>>;
-const builds = {
-  today,
-  e52f9690: await importPackage('e52f9690'),
-  b5a8a54a: await importPackage('b5a8a54a'),
-  '29316d1d': await importPackage('29316d1d'),
-  fece9267: await importPackage('fece9267'),
-  f9bebdbc: await importPackage('f9bebdbc'),
-  '0f70c17e': await importPackage('0f70c17e'),
-  '03f91977': await importPackage('03f91977'),
-};
+const builds = { today, [previous]: released };
 const postgres = usePostgres();
 
 const rungTimers = ['in the snapshot rang', 'in the log rang', 'pending rang'];
@@ -95,20 +87,9 @@ function signIn(flotilla: FlotillaServer, pages: Package, name: string, user: st
 }
 
 describe.each([
-  ['directory', 'today', 'e52f9690'],
-  ['directory', 'e52f9690', 'today'],
-  ['directory', 'today', 'b5a8a54a'],
-  ['directory', 'b5a8a54a', 'today'],
-  ['directory', 'today', '29316d1d'],
-  ['directory', '29316d1d', 'today'],
-  ['directory', 'today', 'fece9267'],
-  ['directory', 'fece9267', 'today'],
-  ['directory', 'today', 'f9bebdbc'],
-  ['directory', 'f9bebdbc', 'today'],
-  ['directory', 'today', '0f70c17e'],
-  ['directory', '0f70c17e', 'today'],
-  ['directory', 'today', '03f91977'],
-  ['directory', '03f91977', 'today'],
+  ['directory', 'today', 'today'],
+  ['directory', 'today', previous],
+  ['directory', previous, 'today'],
   ['postgres', 'today', 'today'],
 ] as const)('the %s store of e52f9690, with a server of %s and pages of %s', (kind, ofServer, ofPages) => {
   const build = builds[ofServer];
@@ -186,18 +167,8 @@ test.for(['directory', 'postgres'] as const)(
 );
 
 test.skipIf(!hasPostgres).each([
-  ['today', 'e52f9690'],
-  ['e52f9690', 'today'],
-  ['today', 'b5a8a54a'],
-  ['b5a8a54a', 'today'],
-  ['today', 'fece9267'],
-  ['fece9267', 'today'],
-  ['today', 'f9bebdbc'],
-  ['f9bebdbc', 'today'],
-  ['today', '0f70c17e'],
-  ['0f70c17e', 'today'],
-  ['today', '03f91977'],
-  ['03f91977', 'today'],
+  ['today', previous],
+  [previous, 'today'],
 ] as const)('a process of %s writes through a process of %s, and then takes over', async (second, first) => {
   const url = await loadDump(extractStore('postgres'));
   const start = async (build: Package) => {

@@ -11,7 +11,7 @@ import { signalingUrl, Tabs } from '../host/tabs.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { extract, madeBy } from './archives.ts';
 import { notesBy, signedNotesBy } from './server-groups.ts';
-import { builds, openHost, pairsSince } from './virtual-hosts.ts';
+import { builds, mixedPairs, openHost } from './virtual-hosts.ts';
 import { watchLevelDb } from './watch-leveldb.ts';
 
 interface Made {
@@ -84,7 +84,7 @@ test('a renamed room reopens by its old name, and is listed under the new one', 
   expect(record?.rooms?.filter(isOpenRoom)).toMatchObject([{ id: garden.id }]);
 });
 
-test.each(pairsSince('29316d1d'))('V15 a leader of %s gives no vote to a guest of %s', async (ofLeader, ofOthers) => {
+test.each(mixedPairs)('V15 a leader of %s gives no vote to a guest of %s', async (ofLeader, ofOthers) => {
   const tabs = new Tabs();
   const host = openHost(tabs, 0, builds[ofLeader]);
   const leader = await tabs.opened(host.create(notesBy(builds[ofLeader].defineMachine), signalingUrl, { autopilot }));

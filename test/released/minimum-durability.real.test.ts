@@ -1,4 +1,4 @@
-/** `minDurableCopies` with a real server, real disks, and members of release 0.2.0. */
+/** `minDurableCopies` with a real server, real disks, and members of the previous release. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';
@@ -17,7 +17,7 @@ import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { list, type List, Tabs } from '../host/tabs.ts';
 import { mount, polling } from '../server/mounted.ts';
-import { type Build, importReleased, released } from './released-code.ts';
+import { type Build, released } from './released-code.ts';
 import { notesBy, signedNotesBy } from './server-groups.ts';
 
 const today: Build = { ...node, defineMachine, openHostWith, socketConnect };
@@ -80,7 +80,7 @@ test('the server and one page are two disks, for the page and for the backend, a
 test.each([
   ['without', notesBy],
   ['with', signedNotesBy],
-])('D16 a released page halts at the minimum, %s access control, and still counts as a disk', async (_, by) => {
+])('D16 a released page follows the minimum, %s access control, and counts as a disk', async (_, by) => {
   const machineOf = (build: Build) => by(build.defineMachine) as ReturnType<typeof notesBy>;
   const { flotilla } = await mount();
   const page = await (await browser()).host.create(machineOf(today), signalingOf(flotilla.address('board')));
@@ -88,28 +88,24 @@ test.each([
   const old = await (await browser(released)).host.join(machineOf(released), page.invite);
   expect(await old.propose('old')).toBe(1);
   await page.setMinDurableCopies(3);
-  await expect(old.propose('too early')).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' });
-  await page.propose('new');
-  expect(old.state).toHaveLength(1);
+  expect(await old.propose('again')).toBe(2);
+  expect([await page.propose('new'), old.minDurableCopies]).toEqual([3, 3]);
 });
 
-test('D16 the minimum is refused by a released leader, and halts a released machine at a snapshot', async () => {
-  const { ReplicatedMachine: Released } = (await importReleased('machine/replicated-machine.js')) as {
-    readonly ReplicatedMachine: typeof ReplicatedMachine;
-  };
+test('D16 the minimum needs its mark, and has the same snapshot as in the previous release', () => {
   const current = new ReplicatedMachine(notesBy(defineMachine));
-  const old = new Released(notesBy(released.defineMachine));
+  const old = new released.ReplicatedMachine(notesBy(released.defineMachine));
   const entry = (sequence: number, versionLimit: number): Entry => {
     const header = { elapsedMs: 0, wallTime: 0, proposer: 'a' as NodeId, session: sessionId('a', 0), known: 0 };
     const data = encodeLogCommand({ ...header, sequence, versionLimit, payload: encodeMinimum(2) });
     return { index: sequence, term: 1, kind: 'command', data };
   };
-  // A released leader writes the group's ordinary version limit.
+  // A leader of 0.2.0 has written the group's ordinary version limit.
   for (const machine of [current, old]) {
     expect(machine.apply(entry(1, 1))).toMatchObject({ verdict: { kind: 'rejected' } });
   }
   expect(current.minDurableCopies).toBeNull();
-  current.apply(entry(2, maxVersion));
+  for (const machine of [current, old]) machine.apply(entry(2, maxVersion));
   expect([current.minDurableCopies, current.version]).toEqual([2, 1]);
-  expect(() => old.restore(current.snapshot())).toThrow(expect.objectContaining({ code: 'UPGRADE_REQUIRED' }));
+  expect(current.snapshot()).toEqual(old.snapshot());
 });

@@ -20,7 +20,7 @@ type RecordedValue =
  * be self-contained.
  * @param recorded a list of `RecordedDatabase` as JSON
  */
-export async function restoreDatabases(recorded: string): Promise<void> {
+export async function restoreDatabases(recorded: string, factory: IDBFactory = indexedDB): Promise<void> {
   const bytesOf = (text: string): Uint8Array<ArrayBuffer> => Uint8Array.from(atob(text), (one) => one.charCodeAt(0));
   const valueOf = async (stored: RecordedValue): Promise<unknown> => {
     if ('bytes' in stored) return bytesOf(stored.bytes);
@@ -39,7 +39,7 @@ export async function restoreDatabases(recorded: string): Promise<void> {
   };
   for (const { name, version, tables } of JSON.parse(recorded) as RecordedDatabase[]) {
     const database = await new Promise<IDBDatabase>((resolve, reject) => {
-      const request = indexedDB.open(name, version);
+      const request = factory.open(name, version);
       request.onupgradeneeded = () => {
         for (const table of Object.keys(tables)) request.result.createObjectStore(table);
       };

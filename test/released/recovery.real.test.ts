@@ -1,12 +1,11 @@
-/** Today's server recovers a group from a page of release 0.3.0, which cannot send its whole log. */
+/** Today's server recovers a group from a page of the previous release. */
 import { cpSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { defineMachine } from '../../src/index.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
-import { SecureLink } from '../../src/transport/mesh/secure-link.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { mount, polling } from '../server/mounted.ts';
-import { importPackage } from './released-package.ts';
+import { released } from './released-code.ts';
 import { notesBy, signedNotesBy } from './server-groups.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
@@ -14,7 +13,6 @@ vi.setConfig({ testTimeout: 120_000 });
 async function mergeAfterRollback<State>(
   machineBy: (define: typeof defineMachine) => MachineDefinition<State, string, number>,
 ) {
-  const released = await importPackage('c185246a');
   const board = { name: 'board', machine: machineBy(defineMachine) };
   let server = await mount({ keepVote: true });
   const { id, invite } = await server.flotilla.open(board);
@@ -24,7 +22,7 @@ async function mergeAfterRollback<State>(
       machine: machineBy(released.defineMachine),
       invite,
       directory,
-      atOnce: true,
+      immediate: true,
     });
     onTestFinished(() => group.close());
     return group;
@@ -49,13 +47,10 @@ async function mergeAfterRollback<State>(
   return { reopened: await open(), backend: await server.flotilla.open(board) };
 }
 
-test('I11 refuses a released page after a merge with access control, which it would misread', async () => {
-  const refuse = vi.spyOn(SecureLink.prototype, 'refuse');
-  onTestFinished(() => refuse.mockRestore());
+test('I11 merges the commands of a released page with access control', async () => {
   const { reopened, backend } = await mergeAfterRollback(signedNotesBy);
   expect(backend.state).toMatchObject([{ text: 'in the page' }, { text: 'after the rollback' }]);
-  await expect.poll(() => refuse.mock.calls.map(([, reason]) => reason), polling).toContain('version');
-  expect(reopened.state).toEqual([]);
+  await expect.poll(() => reopened.state, polling).toEqual(backend.state);
 });
 
 test('I11 merges the commands of a released page after a rollback', async () => {

@@ -1,30 +1,29 @@
-/**
- * Loads the code of release 0.2.0 in Node, for tests in which old and new members share a group. Its modules get
- * today's types: `npm run check:api` keeps the public ones compatible.
- */
+/** The previous release in Node, for tests in which it shares a group with today's code. */
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import type * as MainEntry from '../../src/index.ts';
-import type * as NodeEntry from '../../src/node/index.ts';
-import type * as NodeHost from '../../src/node/node-host.ts';
-import type * as SocketConnection from '../../src/transport/socket/socket-connection.ts';
-import { unpackModules } from './released-package.ts';
+import type { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
+import type { openHostWith } from '../../src/node/node-host.ts';
+import type { socketConnect } from '../../src/transport/socket/socket-connection.ts';
+import { previous } from './archives.ts';
+import { importChunks, importPackage, type Package, unpackModules } from './released-package.ts';
 
-const source = unpackModules('3c4d2b2');
-
-/** Imports any module of the release by its path in `src/`, for example `host/host.js`. */
-export const importReleased = (path: string): Promise<unknown> => import(pathToFileURL(join(source, path)).href);
-
-/** The path of the release's `flotilla` command. */
-export const releasedCli: string = join(source, 'node/cli.js');
+/** The functions that open a host without WebRTC. */
+interface SocketHosts {
+  readonly openHostWith: typeof openHostWith;
+  readonly socketConnect: typeof socketConnect;
+}
 
 /** What a test needs to run a member. Use machines and databases only with the build that created them. */
-export type Build = Pick<typeof MainEntry, 'defineMachine'> &
-  typeof NodeEntry &
-  Pick<typeof NodeHost, 'openHostWith'> &
-  Pick<typeof SocketConnection, 'socketConnect'>;
+export type Build = Pick<Package, 'defineMachine' | 'LevelDatabase' | 'openNodeHost'> & SocketHosts;
 
-const modules = ['machine/reducer.js', 'node/index.js', 'node/node-host.js', 'transport/socket/socket-connection.js'];
+type Internals = SocketHosts & { readonly ReplicatedMachine: typeof ReplicatedMachine };
 
-/** The release's `flotilla/node` exports, and the functions that open a WebSocket-only host. */
-export const released = Object.assign({}, ...(await Promise.all(modules.map(importReleased)))) as Build;
+export const released: Package & Internals = {
+  ...(await importChunks<Internals>(previous, 'common', 'mesh', 'node-host')),
+  ...(await importPackage(previous)),
+};
+
+/** Returns the path of one of the release's entry points, such as `edge/index.js`. */
+export const releasedEntry = (path: string): string => join(unpackModules(previous), path);
+
+/** The path of the release's `flotilla` command. */
+export const releasedCli: string = releasedEntry('node/cli.js');

@@ -1,14 +1,10 @@
-/**
- * Loads the package of a release in Node. Its modules get today's types: `npm run check:api` keeps the public ones
- * compatible.
- */
+/** Unpacks and loads the package of a release in Node. Its modules get today's types. */
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as MainEntry from '../../src/index.ts';
 import type * as NodeEntry from '../../src/node/index.ts';
 import type * as ServerEntry from '../../src/server/index.ts';
-import type * as TestingEntry from '../../toolkit/testing/index.ts';
 import { scriptDirectory } from '../compiled-command.ts';
 import { extract, type Release } from './archives.ts';
 
@@ -26,6 +22,17 @@ export function unpackModules(release: Exclude<Release, '9e36701'>): string {
 
 const importModule = (source: string, path: string): Promise<unknown> => import(pathToFileURL(join(source, path)).href);
 
+/** Returns the exports of the named files in a release's folder `chunks`, which has its internal modules. */
+export async function importChunks<Exports>(
+  release: Exclude<Release, '9e36701'>,
+  ...names: readonly string[]
+): Promise<Exports> {
+  const source = unpackModules(release);
+  const exports = {};
+  for (const name of names) Object.assign(exports, await importModule(source, `../chunks/${name}.js`));
+  return exports as Exports;
+}
+
 /** Imports `flotilla/node`, `flotilla/server` and `defineMachine` of a release that has both entry points. */
 export async function importPackage(release: Exclude<Release, '9e36701' | '3c4d2b2'>): Promise<Package> {
   const source = unpackModules(release);
@@ -34,11 +41,4 @@ export async function importPackage(release: Exclude<Release, '9e36701' | '3c4d2
   const node = (await importModule(source, 'node/index.js')) as typeof NodeEntry;
   const server = (await importModule(source, 'server/index.js')) as typeof ServerEntry;
   return { defineMachine, ...node, ...server };
-}
-
-/** Imports `flotilla/testing` of a release. It shares its modules with the result of `importPackage`. */
-export async function importTesting(
-  release: Exclude<Release, '9e36701' | '3c4d2b2' | 'c185246a'>,
-): Promise<typeof TestingEntry> {
-  return (await importModule(unpackModules(release), '../toolkit/testing/index.js')) as typeof TestingEntry;
 }

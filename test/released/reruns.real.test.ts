@@ -8,10 +8,11 @@ import type { FlotillaServer } from '../../src/server/index.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { polling } from '../server/mounted.ts';
 import { poolFor, usePostgres } from '../server/stores/postgres/fixture.ts';
-import { extract, madeBy } from './archives.ts';
+import { extract, madeBy, previous } from './archives.ts';
 import { note } from './backend-groups.ts';
 import { closedAfterTest, serve, today } from './proxied-server.ts';
-import { importPackage, type Package } from './released-package.ts';
+import { released } from './released-code.ts';
+import type { Package } from './released-package.ts';
 import { signedNotesBy } from './server-groups.ts';
 
 vi.setConfig({ testTimeout: 90_000 });
@@ -23,7 +24,7 @@ interface Made {
 }
 
 const made = madeBy('b5a8a54a') as Readonly<Record<'directory' | 'postgres', Made>>;
-const builds = { today, b5a8a54a: await importPackage('b5a8a54a') };
+const builds = { today, [previous]: released };
 const postgres = usePostgres();
 const options = { keepVote: true, log: () => undefined };
 
@@ -52,8 +53,9 @@ async function signIn(flotilla: FlotillaServer, pages: Package, folder: string, 
 }
 
 test.for([
-  ['directory', 'today', 'b5a8a54a'],
-  ['directory', 'b5a8a54a', 'today'],
+  ['directory', 'today', 'today'],
+  ['directory', 'today', previous],
+  ['directory', previous, 'today'],
   ['postgres', 'today', 'today'],
 ] as const)(
   'with the %s store of b5a8a54a, a server of %s reports each rerun command once to pages of %s',

@@ -1,77 +1,55 @@
-/** Scheduled commands on real servers, and beside the pages and servers of earlier releases. */
-import { createServer as createHttpServer } from 'node:http';
+/** Scheduled commands on real servers, and beside the pages and servers of the previous release. */
 import { expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../../scripts/shared/free-port.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
 import { switchPayload, switchSession } from '../../src/machine/due-entries.ts';
 import { encodeUpgrade } from '../../src/machine/log-command.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import { freshDirectory, ServerProcess, visitor } from '../cli/server-process.ts';
 import { callEntry } from '../machine/log.ts';
 import { guardedTimers, timers, withDue, withoutDue } from '../machine/timers.ts';
-import { mount, polling, portOf } from '../server/mounted.ts';
-import { importPackage, unpackModules } from './released-package.ts';
+import { mount, polling } from '../server/mounted.ts';
+import { released, releasedCli } from './released-code.ts';
 
-const released = await importPackage('c185246a');
 const guarded = { ...withoutDue, may: 'editor' };
 
 test.each([
   ['without', timers, released.defineMachine(withoutDue)],
   ['with', guardedTimers, released.defineMachine(guarded)],
-])('C12 a released page halts before the first due command, %s access control', async (_, machine, earlier) => {
-  const { flotilla } = await mount();
-  const database = await released.LevelDatabase.open(freshDirectory());
-  const before = machine === timers ? defineMachine(withoutDue) : defineMachine(guarded);
-  const backend = await flotilla.open({ name: 'lot', machine: before });
-  const { invite } = backend;
-  const old = await released.joinGroup({ machine: earlier, invite, database });
-  onTestFinished(() => {
-    old.close();
-    return database.close();
-  });
-  await old.propose({ id: 'x', inMs: 0 });
-  const page = await (await visitor()).join(machine, invite);
-  if (machine === guardedTimers) {
-    await expect.poll(() => page.status().cause, polling).toEqual({ kind: 'due-waiting', reason: 'needs-owner' });
-    if (page.me !== null) await backend.people.setRole(page.me.id, 'owner');
-  }
-  await expect.poll(() => page.state.log, polling).toEqual(['x rang']);
-  await expect.poll(() => old.status().member.outgrown?.code, polling).toBe('UPGRADE_REQUIRED');
-  expect(old.state.log).toEqual([]);
-});
+])(
+  'C12 a released page without `due` halts before the first due command, %s access control',
+  async (_, machine, earlier) => {
+    const { flotilla } = await mount();
+    const database = await released.LevelDatabase.open(freshDirectory());
+    const before = machine === timers ? defineMachine(withoutDue) : defineMachine(guarded);
+    const backend = await flotilla.open({ name: 'lot', machine: before });
+    const { invite } = backend;
+    const old = await released.joinGroup({ machine: earlier, invite, database });
+    onTestFinished(() => {
+      old.close();
+      return database.close();
+    });
+    await old.propose({ id: 'x', inMs: 0 });
+    const page = await (await visitor()).join(machine, invite);
+    if (machine === guardedTimers) {
+      await expect.poll(() => page.status().cause, polling).toEqual({ kind: 'due-waiting', reason: 'needs-owner' });
+      if (page.me !== null) await backend.users.setRole(page.me.id, 'owner');
+    }
+    await expect.poll(() => page.state.log, polling).toEqual(['x rang']);
+    await expect.poll(() => old.status().member.halted?.code, polling).toBe('UPGRADE_REQUIRED');
+    expect(old.state.log).toEqual([]);
+  },
+);
 
-test.each(['3c4d2b2', 'c185246a'] as const)('C12 %s halts at a snapshot, unless it is log-only', async (release) => {
-  const { ReplicatedMachine: Released } = (await import(`${unpackModules(release)}/machine/replicated-machine.js`)) as {
-    readonly ReplicatedMachine: typeof ReplicatedMachine;
-  };
+test('C12 the switch has the same snapshot as in the previous release', () => {
   const current = new ReplicatedMachine(timers);
-  const old = new Released(defineMachine(withoutDue));
-  for (const machine of [current, old]) machine.apply(callEntry(encodeUpgrade(timers), { index: 1 }));
-  const entry = callEntry(switchPayload, { index: 2, sequence: 1, session: switchSession('a', 1, 0) });
-  current.apply(entry);
-  expect(old.apply(entry)).toMatchObject({ error: { code: 'UPGRADE_REQUIRED' } });
-  expect(() => old.restore(current.snapshot())).toThrow(expect.objectContaining({ code: 'UPGRADE_REQUIRED' }));
-  expect(() => new Released(statelessMachine).restore(current.shared())).not.toThrow();
-});
-
-test('C12 due commands wait under a released server, and run once it is updated', async () => {
-  const directory = freshDirectory();
-  const old = await released.createServer({ url: '/sync', store: { directory }, log: () => undefined });
-  onTestFinished(() => old.close());
-  const http = createHttpServer().listen(await freePort(), '127.0.0.1');
-  old.attach(http);
-  const port = await portOf(http);
-  const page = await (await visitor()).create(timers, signalingOf(old.address('lot')));
-  await expect.poll(() => page.status().server?.isKept, polling).toBe(true);
-  await page.propose({ id: 'x', inMs: 0 });
-  await page.propose({ id: 'own' });
-  expect(page.status().cause).toEqual({ kind: 'due-waiting', reason: 'earlier-release' });
-  await old.close();
-  await new Promise((resolve) => http.close(resolve).closeAllConnections());
-  await mount({}, directory, port);
-  await expect.poll(() => page.state.log, polling).toEqual(['own', 'x rang']);
+  const old = new released.ReplicatedMachine(released.defineMachine(withDue));
+  for (const machine of [current, old]) {
+    machine.apply(callEntry(encodeUpgrade(timers), { index: 1 }));
+    machine.apply(callEntry(switchPayload, { index: 2, sequence: 1, session: switchSession('a', 1, 0) }));
+  }
+  expect(current.isDueEnabled).toBe(true);
+  expect(current.snapshot()).toEqual(old.snapshot());
 });
 
 test('C12 an owner sends the switch before its upgrade, and a feed has the due command', async () => {
@@ -98,7 +76,7 @@ test('C12 an owner sends the switch before its upgrade, and a feed has the due c
 test("C13 a deadline that passed while a page's group was unloaded precedes the next writer's command", async () => {
   const server = await mount({ keepVote: true });
   const first = await (await visitor()).create(guardedTimers, signalingOf(server.flotilla.address('lot')));
-  await expect.poll(() => first.status().server?.isKept, polling).toBe(true);
+  await expect.poll(() => first.status().server?.isHosted, polling).toBe(true);
   const { invite } = first;
   await first.propose({ id: 'x', inMs: 1500 });
   const deadline = Date.now() + 1600;
@@ -120,7 +98,7 @@ test('a backend applies what is due in the initial state, without any other comm
 test.each([
   ['without', timers],
   ['with', guardedTimers],
-])('C12 a deadline outlasts a return to a released server, %s access control', async (_, machine) => {
+])('C12 a deadline is met after a rollback to the released server, %s access control', async (_, machine) => {
   const directory = freshDirectory();
   const first = await ServerProcess.start(directory);
   const { port } = new URL(first.address);
@@ -128,23 +106,11 @@ test.each([
   await expect.poll(() => page.status().server?.isHosted, polling).toBe(true);
   await page.propose({ id: 'before' });
   await first.end('SIGKILL');
-  const old = await released.createServer({
-    store: { directory },
-    url: `ws://127.0.0.1:${port}`,
-    keepVote: true,
-    log: () => undefined,
-  });
-  onTestFinished(() => old.close());
-  const http = createHttpServer().listen(Number(port), '127.0.0.1');
-  old.attach(http);
-  await portOf(http);
+  const old = await ServerProcess.startWith(releasedCli, directory, '--port', port);
   await page.propose({ id: 'x', inMs: 0 }, { timeoutMs: polling.timeout });
-  await page.propose({ id: 'own' });
-  expect(page.status().cause).toEqual({ kind: 'due-waiting', reason: 'earlier-release' });
-  await old.close();
-  await new Promise((resolve) => http.close(resolve).closeAllConnections());
+  await expect.poll(() => page.state.log, polling).toEqual(['before', 'x rang']);
+  await old.end('SIGKILL');
   await ServerProcess.start(directory, '--port', port);
   const newcomer = await (await visitor()).join(machine, page.invite);
-  for (const group of [page, newcomer])
-    await expect.poll(() => group.state.log, polling).toEqual(['before', 'own', 'x rang']);
+  for (const group of [page, newcomer]) await expect.poll(() => group.state.log, polling).toEqual(['before', 'x rang']);
 });

@@ -1,4 +1,4 @@
-/** Pages of today and of release 0.2.0 share a group through the server of either. */
+/** Pages of today and of the previous release share a group through the server of either. */
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket as NodeSocket } from 'ws';
 import { joinByInvite } from '../../src/host/public-api.ts';
@@ -31,9 +31,9 @@ async function browser(build: Build) {
 }
 
 test.each([
-  ["today's", undefined, ['signaling']],
-  ['the released', releasedCli, ['signaling', 'link']],
-])('old and new pages join and write through %s server', async (_, cli, sockets) => {
+  ["today's", undefined],
+  ['the released', releasedCli],
+])('old and new pages join and write through %s server', async (_, cli) => {
   const server = await ServerProcess.startWith(cli, freshDirectory());
   const creator = await (await browser(today)).host.create(notesBy(defineMachine), server.signaling);
   await creator.propose('created');
@@ -48,5 +48,5 @@ test.each([
   expect(page.state).toEqual(['created', 'old']);
   await page.propose('new');
   await expect.poll(() => old.state, patiently).toEqual(['created', 'old', 'new']);
-  expect([oldBrowser.sockets, newBrowser.sockets]).toEqual([['signaling', 'link'], sockets]);
+  expect([oldBrowser.sockets, newBrowser.sockets]).toEqual([['signaling'], ['signaling']]);
 });

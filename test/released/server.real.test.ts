@@ -1,6 +1,6 @@
 /**
- * Today's `flotilla serve` opens the data directory and the backups of release 0.2.0, and serves old and new pages.
- * README.md in this folder describes the groups.
+ * Today's `flotilla serve` opens the data directory and the backups of release 0.2.0, and serves current pages and those
+ * of the previous release. README.md in this folder describes the groups.
  */
 import { spawnSync } from 'node:child_process';
 import { readdirSync, rmSync } from 'node:fs';
@@ -122,7 +122,7 @@ async function expectRights(deployment: Deployment, texts: readonly string[]): P
     await expect.poll(() => refused.status().stopped?.code, patiently).toBe('INVITE_ENDED');
     expect(refused.state).toEqual([]);
   }
-  const roles = new Map(editor.people.list.map(({ id, role }) => [id, role]));
+  const roles = new Map(editor.users.list.map(({ id, role }) => [id, role]));
   expect(Object.values(made.people).map((id) => roles.get(id))).toEqual(['owner', 'editor', 'reader', undefined]);
 }
 
@@ -159,7 +159,7 @@ describe('the data directory of release 3c4d2b2', () => {
 
     const args = [releasedCli, 'serve', '--port', '0', '--data', deployment.path('data')];
     const refused = spawnSync(process.execPath, args, { encoding: 'utf8', timeout: patiently.timeout });
-    expect(refused).toMatchObject({ status: 2, stderr: expect.stringContaining('255') as string });
+    expect(refused).toMatchObject({ status: 2, stderr: expect.stringContaining('has been moved') as string });
   });
 
   test('keeps roles, removals and revoked invites', async () => {
@@ -169,6 +169,7 @@ describe('the data directory of release 3c4d2b2', () => {
   });
 
   test.each([
+    ['new', 'new', today, today],
     ['old', 'new', released, today],
     ['new', 'old', today, released],
   ])('serves a returning owner with %s code and an editor with %s code', async (_, __, ownerBuild, editorBuild) => {
@@ -180,7 +181,7 @@ describe('the data directory of release 3c4d2b2', () => {
     expect(await owner.propose('owner again')).toBe(teamNotes.length + 1);
     expect(await editor.propose('editor again')).toBe(teamNotes.length + 2);
     await expect(reader.propose('no')).rejects.toMatchObject({ outcome: 'not-done' });
-    await owner.people.setRole(made.people.editor, 'reader');
+    await owner.users.setRole(made.people.editor, 'reader');
     await expect(editor.propose('no')).rejects.toMatchObject({ outcome: 'not-done' });
     for (const group of [owner, editor, reader]) {
       await expect.poll(() => textsOf(group.state), patiently).toEqual([...teamNotes, 'owner again', 'editor again']);
@@ -194,7 +195,7 @@ describe('the data directory of release 3c4d2b2', () => {
   });
 });
 
-test('no reducer gets a command of another version while a page of 3c4d2b2 writes through an upgrade', async () => {
+test('no reducer gets a command of another version while a released page writes through an upgrade', async () => {
   const deployment = new Deployment();
   await deployment.serve();
   const signaling = signalingOf(made.address);

@@ -10,15 +10,14 @@ import { countingPage } from '../server/edge/counting-page.ts';
 import { list } from '../server/edge/machines.ts';
 import { Workerd } from '../server/edge/workerd.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
-import { unpackModules } from './released-package.ts';
+import { releasedEntry } from './released-code.ts';
 
-const buildOf = (release: '29316d1d' | 'fece9267' | 'f9bebdbc' | '0f70c17e' | '03f91977') => (folder: string) =>
-  join(unpackModules(release), folder, 'index.js');
-const current = (folder: string): string => resolve('src', folder, 'index.ts');
-const directions = (['29316d1d', 'fece9267', 'f9bebdbc', '0f70c17e', '03f91977'] as const).flatMap((release) => [
-  { change: `an update from ${release}`, before: buildOf(release), after: current },
-  { change: `a rollback to ${release}`, before: current, after: buildOf(release) },
-]);
+const released = (folder: string): string => releasedEntry(`${folder}/index.js`);
+const current = (folder: string): string => resolve('src', folder === 'edge' ? 'server/edge' : folder, 'index.ts');
+const directions = [
+  { change: 'an update', before: released, after: current },
+  { change: 'a rollback', before: current, after: released },
+];
 
 /** A module, and the call of its export that creates the server. */
 type Version = readonly [module: string, call: string];
@@ -116,44 +115,38 @@ test.each(directions)('signaling sockets keep their names and order after $chang
   await eve.receives({ type: 'founding', founding: { state: 'held', by: ben.name } });
 });
 
-// The release's fixture omits `flotilla/edge`, so today's code writes the attachment, and `suspended` pins its fields.
-test('a suspended page has the attachment of 29316d1d, and resumes from it on the same socket', async () => {
-  const edge: Version = [current('server/edge'), 'edgeServer({ hibernateAfterMs: 500 })'];
-  const workerd = await start(edge, edge);
-  const { host, sockets } = await countingPage();
-  onTestFinished(() => host.close());
-  const group = await host.create(list, signalingOf(await workerd.address('/g/board')));
-  await expect.poll(() => group.status().server?.isHosted).toBe(true);
-  await group.propose('milk');
-  const suspended = {
-    name: 'board',
-    url: `ws://127.0.0.1:${workerd.port}`,
-    network: expect.any(String) as unknown,
-    authorization: { account: null, askedAt: anyNumber },
-  };
-  await expect.poll(() => workerd.act('attachments', 'board'), { timeout: 20_000 }).toEqual([suspended]);
-  const dialled = sockets.length;
+const edgeIn = (build: typeof current): Version => [build('edge'), 'edgeServer({ hibernateAfterMs: 500 })'];
 
-  await workerd.act('deploy');
-  expect(await group.propose('bread')).toBe(2);
-  expect(sockets).toHaveLength(dialled);
-});
+test.each(directions)(
+  'a suspended page resumes from its attachment on the same socket after $change',
+  async ({ before, after }) => {
+    const workerd = await start(edgeIn(before), edgeIn(after));
+    const { host, sockets } = await countingPage();
+    onTestFinished(() => host.close());
+    const group = await host.create(list, signalingOf(await workerd.address('/g/board')));
+    await expect.poll(() => group.status().server?.isHosted).toBe(true);
+    await group.propose('milk');
+    const suspended = {
+      name: 'board',
+      url: `ws://127.0.0.1:${workerd.port}`,
+      network: expect.any(String) as unknown,
+      authorization: { account: null, askedAt: anyNumber },
+    };
+    await expect.poll(() => workerd.act('attachments', 'board'), { timeout: 20_000 }).toEqual([suspended]);
+    const dialled = sockets.length;
 
-const hostingIn = (module: string): Version => [module, 'hostingWorker({ hibernateAfterMs: 500 })'];
-const currentHosting = hostingIn(current('server/edge'));
+    await workerd.act('deploy');
+    expect(await group.propose('bread')).toBe(2);
+    expect(sockets).toHaveLength(dialled);
+  },
+);
 
-const hostingDirections = (['fece9267', 'f9bebdbc', '0f70c17e', '03f91977'] as const).flatMap((release) => {
-  const releasedHosting = hostingIn(buildOf(release)('edge'));
-  return [
-    [`an update from ${release}`, releasedHosting, currentHosting] as const,
-    [`a rollback to ${release}`, currentHosting, releasedHosting] as const,
-  ];
-});
+const hostingIn = (build: typeof current): Version => [build('edge'), 'hostingWorker({ hibernateAfterMs: 500 })'];
 
-test.each(hostingDirections)(
-  'a page of a hibernating hosting Worker resumes on the same socket after %s',
-  async (_, before, after) => {
-    const workerd = await start(before, after);
+test.each(directions)(
+  'a page of a hibernating hosting Worker resumes on the same socket after $change',
+  async ({ before, after }) => {
+    const workerd = await start(hostingIn(before), hostingIn(after));
     const { host, sockets } = await countingPage();
     onTestFinished(() => host.close());
     const group = await host.create(list, signalingOf(await workerd.address('/signaling')));
@@ -168,8 +161,8 @@ test.each(hostingDirections)(
   },
 );
 
-test('a hosting Worker closes a signaling socket of 29316d1d, so that its page reconnects to the others', async () => {
-  const workerd = await start(signalingIn(buildOf('29316d1d')), [current('server/edge'), 'hostingWorker()']);
+test('a hosting Worker closes a socket of a signaling Worker, so that its page reconnects to the others', async () => {
+  const workerd = await start(signalingIn(released), [current('edge'), 'hostingWorker()']);
   const ann = await enter(workerd);
   await workerd.act('deploy');
   ann.send({ type: 'join', topic });

@@ -1,11 +1,12 @@
-/** A split between today's code and 0.7.0, which cannot yield. */
+/** A split between today's code and the previous release. */
 import { expect, test } from 'vitest';
 import type { Host } from '../../src/host/host.ts';
 import { forceNewGeneration } from '../../src/features/recovery/new-generation.ts';
 import { list, type List, Tabs } from '../host/tabs.ts';
+import { previous } from './archives.ts';
 import { builds, openHost } from './virtual-hosts.ts';
 
-test('M25 a host yields to a survivor of 0.7.0, which can also open its store afterwards', async () => {
+test('M25 a host yields to a survivor of the previous release, which can also open its store afterwards', async () => {
   const tabs = new Tabs();
   const { hosts, groups } = await tabs.gather(2);
   const [{ id, invite } = expect.fail()] = groups;
@@ -18,7 +19,7 @@ test('M25 a host yields to a survivor of 0.7.0, which can also open its store af
     await forceNewGeneration(database, record, (length) => new Uint8Array(length).fill(byte).fill(calls++, 1, 2));
   }
   const open = (host: Host): Promise<List> => tabs.opened(host.join(list, invite));
-  const old = await open(openHost(tabs, 0, builds.fece9267));
+  const old = await open(openHost(tabs, 0, builds[previous]));
   const host = openHost(tabs, 1, builds.today);
   const current = await open(host);
   await tabs.outcome(Promise.all([old.propose('old'), current.propose('current')]));
@@ -27,7 +28,7 @@ test('M25 a host yields to a survivor of 0.7.0, which can also open its store af
   host.close();
 
   // The deployment is rolled back before the host has joined the survivor.
-  const rolledBack = await open(openHost(tabs, 1, builds.fece9267));
+  const rolledBack = await open(openHost(tabs, 1, builds[previous]));
   const lost = new Promise((resolve) => rolledBack.on('conflict', ({ cause }) => resolve(cause)));
   expect(await tabs.outcome(lost)).toMatchObject([{ command: 'current' }]);
   await tabs.outcome(rolledBack.propose('together'));

@@ -1,18 +1,16 @@
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import { encodeLogCommands, maxElapsedMs } from '../../src/machine/log-command.ts';
-import type * as Current from '../../src/machine/replicated-machine.ts';
 import { timeEntries } from '../../src/member/time/leader-time.ts';
-import { importReleased, released } from './released-code.ts';
+import { released } from './released-code.ts';
 
-test('C16 released code counts the entries that carry a long pause, and applies nothing for them', async () => {
-  const { ReplicatedMachine } = (await importReleased('machine/replicated-machine.js')) as typeof Current;
+test('C16 released code counts the entries that carry a long pause, and applies nothing for them', () => {
   const definition = released.defineMachine({
     name: 'count',
     initial: 0,
     apply: (count: number) => ({ state: count + 1, result: null }),
   });
-  const machine = new ReplicatedMachine(definition);
+  const machine = new released.ReplicatedMachine(definition);
   const entries = encodeLogCommands(timeEntries(3 * maxElapsedMs + 1, 5000, 'server' as NodeId));
   const effects = entries.map((data, i) => machine.apply({ kind: 'command', index: i + 1, term: 1, data }));
   expect(effects).toEqual([null, null, null]);

@@ -1,4 +1,4 @@
-/** The tuning options on real links: through a server's socket, over WebRTC, and with pages of release 0.2.0. */
+/** The tuning options on real links: through a server's socket, over WebRTC, and with the previous release. */
 import { execFileSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -41,7 +41,7 @@ async function openHost(build: Build, links: 'socket' | 'webrtc'): Promise<Host>
   return host;
 }
 
-test('a server with long heartbeats exchanges compressed snapshots, and plain ones with a released page', async () => {
+test('a server with long heartbeats exchanges compressed snapshots, and keeps a released page as a follower', async () => {
   const timing = ['--heartbeat-interval-ms', '2500', '--election-timeout-ms', '10000'];
   const server = await ServerProcess.start(freshDirectory(), ...timing);
   const creator = await (await openHost(today, 'socket')).create(notes, server.signaling, tuned);
@@ -75,13 +75,9 @@ test('a server with long heartbeats exchanges compressed snapshots, and plain on
   expect(losses).toBe(0);
 }, 120_000);
 
-test('over WebRTC, snapshots are compressed between current pages, and plain to and from a released one', async () => {
+test('over WebRTC, snapshots are compressed only for pages with the option', async () => {
   const signaling = await SignalingProcess.start([]);
   onTestFinished(() => signaling.stop());
-  const settings = {
-    snapshots: { entries: 2, bytes: 1e9 },
-    raft: { electionTicks: 20, heartbeatTicks: 4, trailingEntries: 0 },
-  };
   const oldNotes = notesBy(released.defineMachine);
   const creator = await (await openHost(today, 'webrtc')).create(notes, signaling.url, tuned);
   await creator.propose(text);
@@ -91,13 +87,15 @@ test('over WebRTC, snapshots are compressed between current pages, and plain to 
   expect(bulkBytes(current, 'received')).toBeLessThan(text.length / 10);
   const old = await (await openHost(released, 'webrtc')).join(oldNotes, creator.invite);
   expect(await old.propose('old')).toBe(3);
+  expect(bulkBytes(old, 'received')).toBeGreaterThan(text.length);
 
-  const oldCreator = await (await openHost(released, 'webrtc')).create(oldNotes, signaling.url, { settings });
+  const oldCreator = await (await openHost(released, 'webrtc')).create(oldNotes, signaling.url, tuned);
   await oldCreator.propose(text);
-  await expect.poll(() => oldCreator.metrics().counters.snapshotsTaken, patiently).toBe(1);
+  await oldCreator.snapshot();
   const joined = await (await openHost(today, 'webrtc')).join(notes, oldCreator.invite, tuned);
   expect(await joined.propose('current')).toBe(2);
   expect(joined.metrics().counters.snapshotsInstalled).toBe(1);
+  expect(bulkBytes(joined, 'received')).toBeLessThan(text.length / 10);
 }, 120_000);
 
 test('`flotilla inspect` writes, inspects and imports a compressed file', async () => {

@@ -10,7 +10,7 @@ import { signalingUrl, Tabs } from '../../host/tabs.ts';
 import { builds } from '../../released/virtual-hosts.ts';
 import { sayings, type Sayings } from './browsers.ts';
 
-export type Platform = 'browser' | 'process' | '0.9.0' | '1.0.0-rc.1';
+export type Platform = 'browser' | 'process' | '1.0.0-rc.1' | '1.0.0-rc.2';
 
 /** A browser that reopens its group after a recovery, as an application does. */
 export class Device {
@@ -54,7 +54,11 @@ export class Device {
     const { clock, network } = this.#club;
     if (this.platform === 'browser') return this.#browser.openOn(database);
     if (this.platform === 'process') return this.#club.hostOn(database, database.host, {});
-    const { Host: ReleasedHost, features, wireMinor } = builds[this.platform === '0.9.0' ? '0f70c17e' : '03f91977'];
+    const {
+      Host: ReleasedHost,
+      features,
+      wireMinor,
+    } = builds[this.platform === '1.0.0-rc.1' ? '03f91977' : 'fbf8df9a'];
     network.setOwner(database.host, database);
     return new ReleasedHost({
       database,

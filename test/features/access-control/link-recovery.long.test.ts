@@ -44,7 +44,7 @@ async function loseAnnDuring({ club, ann, ben, di }: Scene, change: () => Promis
 }
 
 describe('P48 the recovery', () => {
-  test.each(['browser', '0.9.0'] as const)(
+  test.each(['browser', '1.0.0-rc.2'] as const)(
     "keeps a command beyond the source's commit index (%s)",
     async (platform) => {
       const scene = await openClub(platform);
@@ -166,34 +166,6 @@ describe('P49 a member with newer data', () => {
     });
     await eve.open();
     await eve.sees('recovered');
-  });
-
-  test('on 0.9.0 stays apart silently until its page is updated', async () => {
-    const scene = await openClub('0.9.0');
-    const { club, ben } = scene;
-    await recoverFromDi(scene, removeDi(scene));
-    await ben.open();
-    await club.pass(30_000);
-    expect(ben.texts).toEqual(['first', 'later']);
-    expect(ben.conflicts).toEqual([]);
-    await club.leave(ben);
-    ben.platform = 'process';
-    await ben.open();
-    await ben.sees('recovered');
-  });
-
-  test('on 0.9.0 follows through a member that it knows, and then connects to the removed user', async () => {
-    const scene = await openClub('0.9.0');
-    const { club, ann, ben, di } = scene;
-    const cy = await club.device('Cy');
-    await cy.open(ann.group.invite);
-    await club.leave(cy);
-    await recoverFromDi(scene, removeDi(scene));
-    await cy.open();
-    await cy.sees('recovered');
-    await ben.open();
-    await ben.sees('recovered');
-    await club.until(() => isConnected(di, ben), 'their link', 20);
   });
 });
 

@@ -349,7 +349,7 @@ describe('P56 a rejected side', () => {
     expect(roleOf(ann, ann)).toBe('owner');
   });
 
-  test.each(['browser', '1.0.0-rc.1'] as const)('stops nobody whom it has removed (%s)', async (platform) => {
+  test.each(['browser', '1.0.0-rc.2'] as const)('stops nobody whom it has removed (%s)', async (platform) => {
     const { club, ann, ben, cy } = await recoverAsFormerOwner(await gather('browser', platform), 'editor');
     await club.outcome(ben.group.users.remove(cy.user));
     await cy.open();
@@ -580,9 +580,18 @@ test('P49 a member with newer data follows a recovery by personal link after 48 
   await ben.sees('by link');
 });
 
-describe('beside 1.0.0-rc.1', () => {
+test('a reader infers the rejection that a host of 1.0.0-rc.1 does not send', async () => {
+  const { club, ann, ben } = await recoverAsFormerOwner(await gather('1.0.0-rc.1', '1.0.0-rc.1'), 'reader');
+  await club.leave(ben);
+  ben.platform = 'browser';
+  await ben.open();
+  await ann.open();
+  await club.until(() => ben.group.split?.isSurvivor === false, 'the rejection', 20);
+});
+
+describe('beside 1.0.0-rc.2', () => {
   test.each(['editor', 'reader', 'removed'] as const)('a former owner is told, and goes back (%s)', async (how) => {
-    const { club, ann, ben } = await recoverAsFormerOwner(await gather('1.0.0-rc.1'), how);
+    const { club, ann, ben } = await recoverAsFormerOwner(await gather('1.0.0-rc.2'), how);
     await ann.open();
     await expectLines(club, 40_000, [ben, refused]);
     await goBack(club, ben);
@@ -591,8 +600,8 @@ describe('beside 1.0.0-rc.1', () => {
     expect([ann.texts, roleOf(ben, ann)]).toEqual([['first', 'shared'], how === 'removed' ? undefined : how]);
   });
 
-  test('the others are told of its rejected recovery, and it of theirs by an event', async () => {
-    const { club, ann, ben } = await recoverAsFormerOwner(await gather('browser', '1.0.0-rc.1'), 'editor');
+  test('the others are told of its rejected recovery, and it of theirs', async () => {
+    const { club, ann, ben } = await recoverAsFormerOwner(await gather('browser', '1.0.0-rc.2'), 'editor');
     await ann.open();
     await expectLines(club, 3000, [ann, informed]);
     expect(ben.conflicts).toEqual(['RECOVERED_TWICE']);
@@ -606,16 +615,16 @@ describe('beside 1.0.0-rc.1', () => {
     const { club, ann, ben } = await split();
     await ann.open();
     await club.leave(ann, ben);
-    ben.platform = '1.0.0-rc.1';
+    ben.platform = '1.0.0-rc.2';
     await ben.open();
     await ben.say('on the old release');
-    expect(ben.group.split).toBeNull();
+    expect(ben.group.split).toEqual({ isSurvivor: false });
     await club.leave(ben);
     ben.platform = 'browser';
     await ben.open();
     await goBack(club, ben);
     await club.leave(ben);
-    ben.platform = '1.0.0-rc.1';
+    ben.platform = '1.0.0-rc.2';
     await ben.open();
     await ann.open();
     await ben.sees('shared');

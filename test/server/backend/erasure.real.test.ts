@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { hasPostgres, TemporaryPostgres } from '../../../scripts/shared/postgres.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { postgres } from '../../../src/server/index.ts';
-import { importPackage } from '../../released/released-package.ts';
+import { released } from '../../released/released-code.ts';
 import { type SignedNote, signedNotesBy } from '../../released/server-groups.ts';
 import { temporaryFolder } from '../hosting/fixture.ts';
 import { mount, type Mounted, polling } from '../mounted.ts';
@@ -128,8 +128,7 @@ test('P41 waits for a change feed, which loses no command', async () => {
   await changes.return?.();
 });
 
-test('P40 pages of c185246a halt at the erasure and at its snapshot', async () => {
-  const released = await importPackage('c185246a');
+test('P40 pages of the previous release apply the erasure, and restore its snapshot', async () => {
   const { flotilla } = await mount(withAccounts);
   const backend = await flotilla.open(board);
   const open = async (name: string) => {
@@ -146,8 +145,7 @@ test('P40 pages of c185246a halt at the erasure and at its snapshot', async () =
   await page.propose('before');
   await backend.users.erase(user);
   await backend.propose('after');
-  // oxlint-disable-next-line typescript/no-deprecated -- the group may be of an earlier release
-  await expect.poll(() => page.status().member.outgrown?.code, polling).toBe('UPGRADE_REQUIRED');
-  expect(page.state).toHaveLength(1);
-  await expect(open('ben').then((group) => group.propose('new'))).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' });
+  await (await open('ben')).propose('new');
+  for (const group of [page, backend])
+    await expect.poll(() => group.state.map(({ text }) => text), polling).toEqual(['before', 'after', 'new']);
 });

@@ -138,7 +138,7 @@ describe.skipIf(!hasPostgres)('routing', () => {
     expect(owns(other, board.name)).toBe(false);
   });
 
-  test.each(['', name])('pages of release 3c4d2b2 use the namespace "%s" through another process', async (which) => {
+  test.each(['', name])('released pages use the namespace "%s" through another process', async (which) => {
     const deployment = await Deployment.open(database());
     const owner = await deployment.start();
     const creator = await (await visitor()).create(notesBy(defineMachine), signalingOf(owner.flotilla.address(which)));
@@ -154,8 +154,7 @@ describe.skipIf(!hasPostgres)('routing', () => {
     });
     const old = await host.join(notesBy(released.defineMachine), creator.invite);
     await old.propose('forwarded');
-    // One connection is for signaling, and one is the link.
-    expect(await metricOf(other, 'forwarded_connections')).toBe(2);
+    expect(await metricOf(other, 'forwarded_connections')).toBe(1);
     await owner.flotilla.close();
     await old.propose('after the failover', { timeoutMs: 30_000 });
     await expect.poll(() => creator.state).toEqual(['forwarded', 'after the failover']);

@@ -212,13 +212,11 @@ test(
   },
 );
 
-test('a page of release 3c4d2b2 creates a group, and shares it with a current page', async () => {
+test('a released page creates a group, and shares it with a current page', async () => {
   const workerd = await Workerd.start();
-  const urls: string[] = [];
-  const record = (url: string): WebSocket => (urls.push(url), open(url));
   const database = await released.LevelDatabase.open(temporaryFolder());
-  const connect = released.socketConnect({ open: record, webRtc: null });
-  const host = await released.openHostWith(database, { openWebSocket: record, connect, configuration: {} });
+  const connect = released.socketConnect({ open, webRtc: null });
+  const host = await released.openHostWith(database, { openWebSocket: open, connect, configuration: {} });
   onTestFinished(() => {
     host.close();
     return database.close();
@@ -227,7 +225,6 @@ test('a page of release 3c4d2b2 creates a group, and shares it with a current pa
   await old.propose('old');
   await (await (await browser()).join(list, old.invite)).propose('new');
   await expect.poll(() => old.state).toEqual(['old', 'new']);
-  expect(urls).toContainEqual(expect.stringContaining('/sync/g/board/link/'));
 });
 
 /** The data directory of workerd after it has run the example of a commit, and what its clients have kept. */

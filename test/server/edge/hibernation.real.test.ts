@@ -1,14 +1,12 @@
 /** Hibernation of `flotilla/edge` in workerd. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { WebSocket as NodeSocket } from 'ws';
 import { fromPage, fromServer } from '../../../src/features/server-client/hibernation-messages.ts';
 import { signalingOf } from '../../../src/identity/invite.ts';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
 import { openRoom } from '../../../src/node/index.ts';
 import { MemoryDatabase } from '../../../src/storage/memory.ts';
 import { type List, list } from '../../host/tabs.ts';
-import { freshDirectory, until } from '../../cli/server-process.ts';
-import { released } from '../../released/released-code.ts';
+import { until } from '../../cli/server-process.ts';
 import { countingPage, type CountingPage } from './counting-page.ts';
 import { signedList } from './machines.ts';
 import { Workerd } from './workerd.ts';
@@ -142,34 +140,6 @@ test('Z2 Z4 a lagging feed delays hibernation, and a command that crosses it is 
   });
   expect(await crossing).toBe(3);
   await expect.poll(() => ofAnn.state, patiently).toEqual(['first', 'slow', 'crossing']);
-});
-
-test('Z1 a released page keeps the object awake', async () => {
-  const { ann, ben, ofAnn } = await twoPages();
-  let received = 0;
-  const open = (url: string): WebSocket => new NodeSocket(url).on('message', () => received++) as unknown as WebSocket;
-  const database = await released.LevelDatabase.open(freshDirectory());
-  const connect = released.socketConnect({ open, webRtc: null });
-  const host = await released.openHostWith(database, { openWebSocket: open, connect, configuration: {} });
-  onTestFinished(() => {
-    host.close();
-    return database.close();
-  });
-  const machine = released.defineMachine({
-    name: 'list',
-    initial: [] as string[],
-    apply: (state: string[], command: string) => ({ state: [...state, command], result: state.length + 1 }),
-  });
-  const old = await host.join(machine, ofAnn.invite);
-  await old.barrier();
-  const before = count(ann.received, fromServer.hibernating);
-  // This number of heartbeats takes several times as long as the object needs to hibernate.
-  received = 0;
-  await expect.poll(() => received, patiently).toBeGreaterThan(25);
-  expect(count(ann.received, fromServer.hibernating)).toBe(before);
-  expect(await old.propose('old')).toBe(2);
-  host.close();
-  await hibernated(ann, ben);
 });
 
 test('Z3 pages report a server that is killed while it hibernates, and it leads again without them', async () => {

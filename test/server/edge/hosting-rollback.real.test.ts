@@ -5,12 +5,10 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { rollBackGroup } from '../../../src/cli/backup/roll-back-group.ts';
 import { WorkerClient, WorkerFailure } from '../../../src/cli/backup/worker-client.ts';
 import { diskFiles } from '../../../src/server/node/disk-files.ts';
-import { unpackModules } from '../../released/released-package.ts';
 import { temporaryFolder } from '../hosting/fixture.ts';
 import { Browser, ended, flotilla, HostedSite, patiently, type Run } from './hosted-site.ts';
-import { startWorker, workerEntry } from './hosting.ts';
 import { list, signedList } from './machines.ts';
-import { asOperator, operatorToken, withOperator } from './operator.ts';
+import { asOperator, operatorToken } from './operator.ts';
 
 vi.setConfig({ testTimeout: 240_000 });
 
@@ -122,7 +120,4 @@ test('refuses a folder, a damaged file, a deleted group and a Worker of 0.8.0', 
   expect(await rollBack(site, `${file}.cut`)).toEqual(ended(2, 'damaged'));
   await asOperator(site.worker, 'DELETE', `/${owner.group.id}`);
   expect(await rollBack(site, file)).toEqual(ended(2, 'was deleted'));
-  const released = workerEntry('', 'hostingWorker', join(unpackModules('f9bebdbc'), 'edge/index.js'));
-  const worker = await startWorker(released, withOperator);
-  expect(await rollBack({ worker }, file)).toEqual(ended(2, 'Flotilla 0.9 or later. Nothing was changed'));
 });

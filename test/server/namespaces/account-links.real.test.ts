@@ -4,7 +4,7 @@ import { defineMachine } from '../../../src/machine/reducer.ts';
 import * as node from '../../../src/node/index.ts';
 import type { Account, ServerOptions } from '../../../src/server/index.ts';
 import { NodeServer } from '../../../src/server/node/node-server.ts';
-import { importPackage } from '../../released/released-package.ts';
+import { released } from '../../released/released-code.ts';
 import { signedNotesBy } from '../../released/server-groups.ts';
 import { temporaryFolder } from '../hosting/fixture.ts';
 import { mount, polling } from '../mounted.ts';
@@ -12,7 +12,7 @@ import { board, hasRole, type Notes, signIn, stopsWith, withAccounts } from './a
 
 vi.setConfig({ testTimeout: 60_000 });
 
-const builds = { current: { ...node, defineMachine }, released: await importPackage('c185246a') };
+const builds = { current: { ...node, defineMachine }, released };
 const ofAnn = { name: board.name, user: 'ann' };
 
 /** Starts a server, and a browser in which Ann, an owner, has closed the board. */
@@ -44,19 +44,14 @@ async function withAnn(options: ServerOptions = {}) {
 const isRefused = (page: Notes): Promise<void> =>
   expect.poll(() => page.status().cause, polling).toEqual({ kind: 'server-refused', reason: 'unauthorized' });
 
-test.each(['reader:bob', 'anonymous'])("G1 G5 %s cannot open another user's stored group", async (token) => {
-  const { open } = await afterAnn('current');
+test.each([
+  ['reader:bob', 'current'],
+  ['anonymous', 'current'],
+  ['reader:bob', 'released'],
+] as const)("G1 G5 %s cannot open another user's stored group in a %s page", async (token, build) => {
+  const { open } = await afterAnn(build);
   await expect(open(token)).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
   expect(await (await open('owner:ann')).propose('back')).toBe(2);
-});
-
-test.each(['reader:bob', 'anonymous'])("G1 a released page of %s gets nothing on Ann's device", async (token) => {
-  const { backend, open } = await afterAnn('released');
-  const page = await open(token);
-  page.propose('as Ann').catch(() => undefined);
-  await expect.poll(async () => (await page.diagnose()).refusals[0]?.detail, polling).toContain('`authorize`');
-  await backend.barrier();
-  expect([page.state.length, backend.state.length]).toEqual([0, 1]);
 });
 
 test.each(['current', 'released'] as const)('G2 a demotion precedes the first command of a %s page', async (build) => {

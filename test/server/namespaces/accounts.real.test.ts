@@ -2,19 +2,19 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { WebSocket as NodeSocket } from 'ws';
 import { invalid } from '../../../src/arguments.ts';
 import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import { GroupOpener } from '../../../src/host/group-opener.ts';
 import { Host } from '../../../src/host/host.ts';
 import type { HostId, PersonId } from '../../../src/ids.ts';
-import type * as Machine from '../../../src/machine/replicated-machine.ts';
 import { ReplicatedMachine } from '../../../src/machine/replicated-machine.ts';
 import { backupFolderOf } from '../../../src/server/namespaces/backup-layout.ts';
 import { NodeServer } from '../../../src/server/node/node-server.ts';
 import { MemoryDatabase } from '../../../src/storage/memory.ts';
 import { temporaryFolder } from '../hosting/fixture.ts';
-import { importReleased, released } from '../../released/released-code.ts';
+import { previous } from '../../released/archives.ts';
+import { released } from '../../released/released-code.ts';
+import { importChunks } from '../../released/released-package.ts';
 import { signedNotesBy } from '../../released/server-groups.ts';
 import { board, hasRole, newBrowser, notes, signIn, stopsWith, withAccounts } from './account-fixture.ts';
 import { mount, polling } from '../mounted.ts';
@@ -167,46 +167,17 @@ test('P23 a restore of an older backup keeps removals and demotions', async () =
   await hasRole(await signIn(server, 'editor:ann', { database }), 'reader');
 });
 
-test('P20 a released page halts before the first account, and does not stall the group', async () => {
-  const first = await mount(withAccounts);
-  const backend = await first.flotilla.open(board);
-  const database = await released.LevelDatabase.open(temporaryFolder());
-  const open = (url: string): WebSocket => new NodeSocket(url) as unknown as WebSocket;
-  // The release calls this option `otherwise`.
-  const withoutWebRtc = { open, webRtc: null, otherwise: null };
-  const connect = released.socketConnect(withoutWebRtc);
-  const host = await released.openHostWith(database, { openWebSocket: open, connect, configuration: {} });
-  onTestFinished(() => {
-    host.close();
-    return database.close();
-  });
-  const old = await host.join(signedNotesBy(released.defineMachine), backend.invite);
-  await old.propose('before');
-  await backend.members.promote(old.memberId);
-  const ann = await signIn(first, 'editor:ann');
-  await ann.propose('after');
-  await expect(old.propose('late')).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' });
-  expect(old.state).toHaveLength(1);
-  const server = await first.restart();
-  expect(await (await signIn(server, 'editor:ben')).propose('restarted')).toBe(3);
-});
-
-test('P20 released code halts at a snapshot with accounts, which current code restores', async () => {
-  const old = {
-    ...((await importReleased('machine/replicated-machine.js')) as typeof Machine),
-    ...((await importReleased('people/table.js')) as { PeopleTable: typeof AccessTable }),
-  };
-  const table = new AccessTable();
+test('P20 a snapshot with accounts is that of the previous release, and is restored', async () => {
+  const old = await importChunks<{ AccessTable: typeof AccessTable }>(previous, 'entry-proofs');
+  const [table, oldTable] = [new AccessTable(), new old.AccessTable()];
   const at = { index: 1, time: 0, wallTime: 0 };
-  table.enable({ users: [{ device: 'backend' as HostId, role: 'owner' }], invites: [] }, at);
+  for (const each of [table, oldTable]) {
+    each.enable({ users: [{ device: 'backend' as HostId, role: 'owner' }], invites: [] }, at);
+    each.act({ kind: 'accounts' }, { id: 'backend' as PersonId, role: 'owner' }, at);
+  }
   const machine = new ReplicatedMachine(notes, undefined, table);
-  const restoreReleased = (): void =>
-    new old.ReplicatedMachine(signedNotesBy(released.defineMachine), undefined, new old.PeopleTable()).restore(
-      machine.snapshot(),
-    );
-  restoreReleased();
-  table.act({ kind: 'accounts' }, { id: 'backend' as PersonId, role: 'owner' }, at);
-  expect(restoreReleased).toThrow(expect.objectContaining({ code: 'UPGRADE_REQUIRED' }));
+  const oldMachine = new released.ReplicatedMachine(signedNotesBy(released.defineMachine), undefined, oldTable);
+  expect(machine.snapshot()).toEqual(oldMachine.snapshot());
   const restored = new AccessTable();
   new ReplicatedMachine(notes, undefined, restored).restore(machine.snapshot());
   expect(restored.backend).toBe('backend');

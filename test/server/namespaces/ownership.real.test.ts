@@ -1,19 +1,18 @@
 /** A backend's namespace across expiry, deletion and restore, also with the stores and pages of a release. */
-import { copyFileSync, cpSync } from 'node:fs';
-import { createServer as createHttpServer } from 'node:http';
+import { copyFileSync, cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { hasPostgres, TemporaryPostgres } from '../../../scripts/shared/postgres.ts';
 import { type FlotillaServer, postgres, type ServerOptions } from '../../../src/server/index.ts';
 import { list } from '../../host/tabs.ts';
-import { importPackage } from '../../released/released-package.ts';
+import { extract } from '../../released/archives.ts';
+import { released } from '../../released/released-code.ts';
 import { signedNotesBy } from '../../released/server-groups.ts';
 import { temporaryFolder } from '../hosting/fixture.ts';
-import { createInPage, mount, type Mounted, polling, portOf } from '../mounted.ts';
+import { createInPage, mount, type Mounted, polling } from '../mounted.ts';
 import { poolFor } from '../stores/postgres/fixture.ts';
 import { board, hasRole, newBrowser, signIn, withAccounts } from './account-fixture.ts';
 
-const released = await importPackage('c185246a');
 const releasedBoard = { name: board.name, machine: signedNotesBy(released.defineMachine) };
 const expiring = { closeAfterMs: 100, forgetAfterMs: 200 };
 const withBackups = (): ServerOptions => ({ ...withAccounts, backup: { directory: temporaryFolder() } });
@@ -40,17 +39,12 @@ async function expectClosedToPages({ flotilla }: Mounted): Promise<void> {
   page.close();
 }
 
-/** Runs a released server on a directory while `use` runs. */
-async function withReleased<Result>(
-  directory: string,
-  options: ServerOptions,
-  use: (flotilla: FlotillaServer) => Promise<Result>,
-): Promise<Result> {
-  const flotilla = await released.createServer({ ...options, store: { directory }, log: () => undefined });
-  const http = createHttpServer().listen(0, '127.0.0.1');
-  flotilla.attach(http);
-  await portOf(http);
-  return use(flotilla).finally(() => flotilla.close());
+/** Returns a data directory that a server of 0.3.0 has left, and the ids of its groups. */
+function directoryOf030(name: 'two groups' | 'expired' | 'given to pages'): { directory: string; ids: string[] } {
+  const folder = temporaryFolder();
+  extract('c185246a', 'ownership.br', folder);
+  const ids = JSON.parse(readFileSync(join(folder, name, 'ids.json'), 'utf8')) as string[];
+  return { directory: join(folder, name, 'data'), ids };
 }
 
 test('O3 a successor keeps removals and roles, and a browser with the expired group gets a conflict', async () => {
@@ -163,15 +157,9 @@ test("O4 undoing the deletion of a page's group returns the namespace that `open
   await hasGroups(flotilla, [page.id]);
 }, 60_000);
 
-test('O1 reports the two groups that a released server has left, and serves the same one', async () => {
-  const directory = temporaryFolder();
-  const [served, other = ''] = await withReleased(directory, withBackups(), async (flotilla) => {
-    await (await flotilla.open(releasedBoard)).propose('old');
-    const path = await deleteBoard(flotilla);
-    await flotilla.open(releasedBoard);
-    await flotilla.restore({ path });
-    return idsIn(flotilla);
-  });
+test('O1 reports the two groups that a server of 0.3.0 has left, and serves the same one', async () => {
+  const { directory, ids } = directoryOf030('two groups');
+  const [served, other = ''] = ids;
   const { flotilla, log, at } = await mount(withAccounts, directory);
   const readiness = async (): Promise<string> => (await fetch(at('/sync/readyz'))).text();
   expect((await flotilla.open(board)).id).toBe(served);
@@ -181,39 +169,19 @@ test('O1 reports the two groups that a released server has left, and serves the 
   expect(await readiness()).not.toContain('surplus-group');
 }, 60_000);
 
-test('O1 finds the owner of a namespace that has expired on a released server', async () => {
-  const directory = temporaryFolder();
-  await withReleased(directory, withAccounts, async (flotilla) =>
-    // oxlint-disable-next-line typescript/no-deprecated -- the group may be of an earlier release
-    (await flotilla.open(releasedBoard)).people.remove('eve'),
-  );
-  await withReleased(directory, expiring, (flotilla) => hasGroups(flotilla, []));
+test('O1 finds the owner of a namespace that has expired on a server of 0.3.0', async () => {
+  const { directory } = directoryOf030('expired');
   const server = await mount(withAccounts, directory);
   await expectClosedToPages(server);
   await server.flotilla.open(board);
   await expect(signIn(server, 'editor:eve')).rejects.toMatchObject({ code: 'REMOVED' });
 }, 60_000);
 
-test("O1 reclaims a backend's group that a released server has given to pages, beside a second group", async () => {
-  const directory = temporaryFolder();
-  const path = join(temporaryFolder(), 'board.flotilla');
-  const id = await withReleased(directory, withBackups(), async (flotilla) => {
-    const group = await flotilla.open(releasedBoard);
-    // oxlint-disable-next-line typescript/no-deprecated -- the released name
-    await group.people.remove('eve');
-    await group.propose('old');
-    copyFileSync(await deleteBoard(flotilla), path);
-    return group.id;
-  });
-  await withReleased(directory, withAccounts, async (flotilla) => {
-    await flotilla.restore({ path, name: board.name });
-    await flotilla.recover({ id });
-    (await createInPage(flotilla.address(board.name))).close();
-    expect(await idsIn(flotilla)).toHaveLength(2);
-  });
+test("O1 reclaims a backend's group that a server of 0.3.0 has given to pages, beside a second group", async () => {
+  const { directory, ids } = directoryOf030('given to pages');
   const server = await mount(withAccounts, directory);
   await expect(signIn(server, 'editor:eve')).rejects.toMatchObject({ code: 'REMOVED' });
-  expect((await signIn(server, 'editor:ann')).id).toBe(id);
+  expect((await signIn(server, 'editor:ann')).id).toBe(ids[0]);
   expect(await (await server.flotilla.open(board)).propose('new')).toBe(2);
 }, 60_000);
 

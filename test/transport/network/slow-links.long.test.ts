@@ -85,27 +85,6 @@ describe.each([true, false])('a slow link (to a server: %s)', (isServerLink) => 
     expect([client.end(), server.end(), client.stalls]).toEqual([null, null, []]);
   });
 
-  test.each([
-    ['client', slowest],
-    ['server', slowest],
-    ['client', slow],
-    ['server', slow],
-    ['client', { kbitPerSecond: 4000, delayMs: 5 }],
-  ] as const)('stays open in both directions if the %s runs a release, at %j', async (released, conditions) => {
-    const network = await slowNetwork({ isServerLink, released });
-    const { client, server } = network;
-    network.set(conditions);
-    const bytes = Math.min(4 * mebibyte, 10_000 * conditions.kbitPerSecond);
-    for (const [from, to] of [
-      [client, server],
-      [server, client],
-      [client, server],
-    ] as const) {
-      const { ms } = await transfer(network, from, to, bytes);
-      expect(ms).toBeLessThan(1.25 * floorMs(bytes, conditions));
-    }
-  });
-
   test('stays open if the bandwidth collapses during a transfer', async () => {
     const network = await slowNetwork({ isServerLink });
     network.set(fast);

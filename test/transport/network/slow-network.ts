@@ -1,13 +1,12 @@
 /**
  * Two authenticated ends of a network link, connected by a simulated TCP stream in virtual time. Both lanes share the
- * stream, as on a WebSocket. Either end can run the code of a release.
+ * stream, as on a WebSocket.
  */
 import { seededRandom } from '../../../src/core/random.ts';
 import { type Lane, type LinkEnd, noBinding } from '../../../src/transport/link.ts';
 import { SecureLink, type SecureLinkListener } from '../../../src/transport/mesh/secure-link.ts';
 import { NetworkLink } from '../../../src/transport/network/network-link.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
-import { importReleased } from '../../released/released-code.ts';
 import { credentialsOf, entryOf, group, newSigner, until } from '../mesh/peers.ts';
 
 /** The conditions in one direction. */
@@ -82,34 +81,24 @@ export interface SlowNetwork {
 
 export interface SlowNetworkOptions {
   readonly isServerLink?: boolean;
-  /** The end that runs release 0.2.0. */
-  readonly released?: 'client' | 'server';
 }
 
-const current = { NetworkLink, SecureLink };
-const releasedModules = ['transport/network/network-link.js', 'transport/mesh/secure-link.js'].map(importReleased);
-const release = Object.assign({}, ...(await Promise.all(releasedModules))) as typeof current;
-
-export async function slowNetwork({ isServerLink = true, released }: SlowNetworkOptions = {}): Promise<SlowNetwork> {
+export async function slowNetwork({ isServerLink = true }: SlowNetworkOptions = {}): Promise<SlowNetwork> {
   const clock = new VirtualClock();
   const up = new Stream(clock);
   const down = new Stream(clock);
   const credentials = await credentialsOf(7);
   const signers = { client: await newSigner(), server: await newSigner() };
   const open = (name: 'client' | 'server', out: Stream, into: Stream): Side => {
-    const build = released === name ? release : current;
     const facts = { isReachable: true, binding: noBinding, path: () => Promise.reject(new Error('there is none')) };
     const connection = { facts, signal: () => undefined, destroy: () => undefined };
-    // The release calls its clock `timers`.
-    const time = { clock, timers: clock };
-    const raw = new build.NetworkLink({ connection, channels: { control: out, bulk: out }, ...time });
-    const releasedRaw = raw as unknown as { take(message: unknown): void };
-    into.deliver = (message) => (released === name ? releasedRaw.take(message) : raw.handleMessage(message));
+    const raw = new NetworkLink({ connection, channels: { control: out, bulk: out }, clock });
+    into.deliver = (message) => raw.handleMessage(message);
     const [received, stalls]: [Side['received'], boolean[]] = [[], []];
     let end: LinkEnd | null = null;
     const authenticated = (): void => link.requestAdmission(group);
     const listener: SecureLinkListener = {
-      ...{ authenticated, proven: () => (link as unknown as { enter(id: string): void }).enter(group) },
+      authenticated,
       peerConnected: () => undefined,
       peerDisconnected: () => undefined,
       received: (_link, frame, lane) => received.push({ frame, lane, at: clock.now() }),
@@ -120,12 +109,12 @@ export async function slowNetwork({ isServerLink = true, released }: SlowNetwork
     const identity = signers[name];
     const role = name === 'client' ? 'offerer' : 'answerer';
     const entry = entryOf(credentials, identity);
-    const init = { identity, role, expected: null, ...time, entry: () => entry, isServerLink } as const;
-    const link = new build.SecureLink(raw, init, listener);
+    const init = { identity, role, expected: null, clock, entry: () => entry, isServerLink } as const;
+    const link = new SecureLink(raw, init, listener);
     raw.listen(link);
     clock.every(500, () => {
       link.tick();
-      if (released !== name && link.isStalled !== (stalls.at(-1) ?? false)) stalls.push(link.isStalled);
+      if (link.isStalled !== (stalls.at(-1) ?? false)) stalls.push(link.isStalled);
     });
     return { link, out, received, stalls, end: () => end };
   };
