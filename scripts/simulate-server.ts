@@ -39,7 +39,7 @@ Fails when an invariant is violated, or when the runs did not exercise what they
                     people            phones, visitors and sign-outs, with only a signaling server
                     adoption          a signaling server that starts to host an existing group
                     releases          deployments of edits, forks and rollbacks of a machine with fingerprints
-                    personal-links    lost browsers and personal links, beside recoveries and members of 0.9.0
+                    personal-links    lost browsers and personal links, beside recoveries and released members
   --skip N        leaves out the first N seeds of the plan
   --from SEED     the first seed (default without --plan: a random one of the plan serve, which is printed)
   --workers N     threads (default: one for each core)

@@ -3,7 +3,7 @@ import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Plugin } from 'vite';
-import { extract } from '../../test/released/archives.ts';
+import { extract, previous } from '../../test/released/archives.ts';
 import type { ServerMutant } from '../../test/server-simulation/mutants/server-mutant.ts';
 import { type Bundle, bundleWorker } from '../simulate/bundle.ts';
 
@@ -35,9 +35,9 @@ export async function bundleServerWorker(
   entry: URL = new URL('./worker.ts', import.meta.url),
 ): Promise<Bundle> {
   const bundle = await bundleWorker(entry, { plugins: mutant === null ? [] : [mutate(mutant)] });
-  // The plan `personal-links` imports 0.9.0 from here. Bundling it would slow down the start of every other plan.
+  // The plan `personal-links` imports the previous release from here. Bundling it would slow down every other plan.
   const released = join(bundle.path, '../released');
-  extract('0f70c17e', 'node.br', released);
+  extract(previous, 'node.br', released);
   writeFileSync(join(released, 'package.json'), JSON.stringify({ type: 'module' }));
   symlinkSync(
     fileURLToPath(new URL('../../node_modules', import.meta.url)),

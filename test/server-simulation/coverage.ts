@@ -185,8 +185,8 @@ const inEveryPersonalLinkBatch = [
   'crash during a replacement',
   'crash during a recovery',
   'recovery from a removed user',
-  'recovery from a member of 0.9.0',
-  'leader of 0.9.0',
+  'recovery from a released member',
+  'released leader',
   'group recovered',
 ];
 

@@ -1,4 +1,4 @@
-/** The application of the plan `personal-links`, built with today's library and with the package of 0.9.0. */
+/** The application of the plan `personal-links`, built with today's library and with the previous release. */
 import { joinByInvite } from '../../../src/host/public-api.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
@@ -25,7 +25,7 @@ const machineWith = (define: typeof defineMachine): Build['machine'] =>
 
 export const currentBuild: Build = { ...currentLibrary, joinByInvite, machine: machineWith(defineMachine) };
 
-/** Imports 0.9.0, which `bundleServerWorker` has unpacked beside the bundle. Call it outside a run. */
+/** Imports the release, which `bundleServerWorker` has unpacked beside the bundle. Call it outside a run. */
 export async function loadReleasedBuild(): Promise<Build> {
   const exports = {} as Build & { readonly defineMachine: typeof defineMachine };
   // The release imports the first two on demand. Reading them during a run would take real time.

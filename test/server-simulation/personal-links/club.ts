@@ -65,7 +65,7 @@ export class Club {
     browser.library = build;
     browser.computer.latencyMs = dice.duration(3, 60);
     report.tell(
-      `${name} is ${identity.host}${build === currentBuild ? '' : ', on 0.9.0'}${browser.hasWebRtc ? '' : ', without WebRTC'}`,
+      `${name} is ${identity.host}${build === currentBuild ? '' : ', on the previous release'}${browser.hasWebRtc ? '' : ', without WebRTC'}`,
     );
     const address = server === null ? { signaling: this.#service.address } : { server: server.address };
     return new ClubPage({

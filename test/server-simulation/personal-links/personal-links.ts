@@ -23,7 +23,7 @@ export async function playPersonalLinks(club: Club): Promise<void> {
     report.tell(`step: ${step.name}`);
     report.count(step.name);
     if (club.online.some((page) => !hasLink(page) && page.group?.status().member.role === 'leader'))
-      report.count('leader of 0.9.0');
+      report.count('released leader');
     await step.take(club);
     await club.check();
   }

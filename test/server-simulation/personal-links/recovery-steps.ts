@@ -54,7 +54,7 @@ async function recoverFrom(club: Club, source: ClubPage): Promise<void> {
   for (const tab of [phone, ...others]) await expectReturn(club, tab);
   for (const tab of others) tab.close('leaves');
   club.pages.add(phone);
-  if (source.init.build !== currentBuild) report.count('recovery from a member of 0.9.0');
+  if (source.init.build !== currentBuild) report.count('recovery from a released member');
 }
 
 /**
@@ -81,15 +81,10 @@ async function recoverFromStale(club: Club): Promise<void> {
   const { owner } = club;
   const follows = (page: ClubPage): boolean => leaderOf(page) !== null && leaderOf(page) === leaderOf(owner);
   await scheduler.until(() => club.online.every(follows), 60_000);
-  const leftOut = club.online.filter((page) => !follows(page));
-  for (const page of leftOut) {
-    if (page.init.build === currentBuild)
-      report.fail('liveness', `${page.name} does not follow, and ${page.describe()}`);
-    report.count('member of 0.9.0 left out');
-    club.lose(page);
-  }
+  for (const page of club.online)
+    if (!follows(page)) report.fail('liveness', `${page.name} does not follow, and ${page.describe()}`);
   await (isRemoval ? remove : saveLink)(club, affected);
-  for (const page of isRemoval ? [affected, ...leftOut] : leftOut) await admit(club, page.init.build);
+  if (isRemoval) await admit(club, affected.init.build);
   await tryEndedLink(club, ended);
 }
 
