@@ -1,7 +1,10 @@
-/** A browser passes to another user, with real pages in virtual time, and with tabs and stores of 1.0.0-rc.1. */
+/** A browser passes to another user, with real pages in virtual time, and with released tabs and stores. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { previous, readJson } from '../released/archives.ts';
 import { unpackModules } from '../released/released-package.ts';
+import type { Scene } from './passed-browser/site.ts';
+import { storedStories } from './passed-browser/stored-stories.ts';
 import { stories } from './passed-browser/stories.ts';
 import type { Run } from './passed-browser/worker.ts';
 import { bundleReleased } from './random-users/bundles.ts';
@@ -9,7 +12,7 @@ import { type SeedRunner, startSeedRunner } from './random-users/seed-runner.ts'
 
 let runner: SeedRunner<Run>;
 beforeAll(async () => {
-  const releasedPage = await bundleReleased(join(unpackModules('03f91977'), 'index.js'));
+  const releasedPage = await bundleReleased(join(unpackModules(previous), 'index.js'));
   runner = await startSeedRunner(new URL('passed-browser/', import.meta.url), releasedPage);
 });
 afterAll(() => runner.close());
@@ -17,5 +20,12 @@ afterAll(() => runner.close());
 describe.each(['today', 'released'] as const)('P54 after a user has worked in pages of %s code', (build) => {
   test.each(Object.keys(stories))('%s', async (title) => {
     expect((await runner.run({ seed: 1, title, build })).faults).toEqual([]);
+  });
+});
+
+describe('P54 in the stores of 1.0.0-rc.1, which name no user', () => {
+  const scenes = readJson('03f91977', 'passed-browsers.br') as Readonly<Record<string, Scene>>;
+  test.each(Object.keys(storedStories))('%s', async (title) => {
+    expect((await runner.run({ seed: 1, title, scenes })).faults).toEqual([]);
   });
 });

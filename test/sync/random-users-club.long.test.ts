@@ -1,15 +1,16 @@
 /**
  * Random users of a club with roles save and replace personal links, lose, share and switch browsers, sign out, demote
  * and remove each other, and recover without a server. Every fourth seed has a server, and every fifth has some pages
- * of release 1.0.0-rc.1. In `random-users/club`, the files `link-checks.ts`, `authors.ts` and `reunion.ts` each state
+ * of the previous release. In `random-users/club`, the files `link-checks.ts`, `authors.ts` and `reunion.ts` each state
  * one check.
  *
  * `FIRST_SEED=1000 SEEDS=300` chooses the seeds. A seed that fails prints all its steps. With `ON_RELEASE=1`, all pages
- * run that release.
+ * run 1.0.0-rc.1, whose faults the checks must find.
  */
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { cases, fullTier } from '../cases.ts';
+import { previous } from '../released/archives.ts';
 import { unpackModules } from '../released/released-package.ts';
 import { bundleReleased } from './random-users/bundles.ts';
 import type { Run } from './random-users/club/worker.ts';
@@ -33,11 +34,15 @@ const { FIRST_SEED = '1', SEEDS = cases(40) } = process.env;
 const seeds = Array.from({ length: Number(SEEDS) }, (_, i) => Number(FIRST_SEED) + i);
 const isOnRelease = process.env.ON_RELEASE === '1';
 
+async function startRunner(release: '03f91977' | typeof previous): Promise<SeedRunner<Run>> {
+  const releasedPage = await bundleReleased(join(unpackModules(release), 'index.js'));
+  return startSeedRunner(new URL('random-users/club/', import.meta.url), releasedPage);
+}
+
 const happened = new Set<string>();
 let runner: SeedRunner<Run>;
 beforeAll(async () => {
-  const releasedPage = await bundleReleased(join(unpackModules('03f91977'), 'index.js'));
-  runner = await startSeedRunner(new URL('random-users/club/', import.meta.url), releasedPage);
+  runner = await startRunner(isOnRelease ? '03f91977' : previous);
 });
 afterAll(() => runner.close());
 
@@ -57,8 +62,10 @@ test('each check finds the faults of release 1.0.0-rc.1', { ...fullTier, timeout
     ...['saved as another user', "in another user's form", 'not a new user after forgetting'],
     'saved but different',
   ]);
+  const faulty = await startRunner('03f91977');
+  onTestFinished(() => faulty.close());
   for (let seed = 1; seed <= fullBatch && missing.size > 0; seed++) {
-    const { faults } = await runner.run({ seed, isOnRelease: true });
+    const { faults } = await faulty.run({ seed, isOnRelease: true });
     for (const { kind } of faults) missing.delete(kind);
   }
   expect([...missing]).toEqual([]);

@@ -1,2 +1,2 @@
-/** What the pages use of the library. Release 1.0.0-rc.1 has the same exports. */
+/** What the pages use of the library. The previous release has the same exports. */
 export { createGroup, defineMachine, formDraft, joinGroup, personalLinks, trackSync } from '../../../src/index.ts';

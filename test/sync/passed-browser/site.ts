@@ -1,15 +1,17 @@
-/** A hosted list with roles, whose pages run the real browser entry point of today's code or of 1.0.0-rc.1. */
+/** A hosted list with roles, whose pages run the real browser entry point of today's or the released code. */
 import assert from 'node:assert/strict';
+import type { PersonId } from '../../../src/ids.ts';
 import type { FormDraft } from '../../../src/sync/drafts/form-types.ts';
 import type { SyncTracker } from '../../../src/sync/types.ts';
 import { Dice } from '../../../toolkit/world/dice.ts';
 import { type Scheduler, SimProcess } from '../../../toolkit/world/scheduler.ts';
+import { type RecordedDatabase, restoreDatabases } from '../../released/recorded-databases.ts';
 import { noSizeLimit } from '../../server-simulation/plan.ts';
 import { Report } from '../../server-simulation/report.ts';
 import { SimServer } from '../../server-simulation/server.ts';
 import { Network } from '../../server-simulation/world/pipes.ts';
 import { findTexts } from '../../storage/raw-search.ts';
-import { BrowserProfile } from '../random-users/browser-profile.ts';
+import { BrowserProfile, type StoredItems } from '../random-users/browser-profile.ts';
 import { type ListCommand, type ListGroup, listOf } from '../random-users/list.ts';
 import type { PageBundle } from '../random-users/page-bundle.ts';
 import { PageWindow } from '../random-users/page-window.ts';
@@ -28,6 +30,26 @@ export interface Tab {
   close(): Promise<void>;
 }
 
+interface RecordedBrowser {
+  readonly databases: readonly RecordedDatabase[];
+  readonly localStorage: StoredItems;
+}
+
+/** What a site has stored after all its pages have closed. */
+export interface Scene {
+  /** The virtual time of the recording. */
+  readonly at: number;
+  /** The keys of the server's disk, with their values in base64. */
+  readonly server: Readonly<Record<string, string>>;
+  readonly browsers: Readonly<Record<keyof Browsers, RecordedBrowser>>;
+  readonly invite: string;
+  /** The personal link that the story opens in Cy's browser. */
+  readonly link: string;
+  readonly ids: Readonly<Record<'ben' | 'cy', PersonId>>;
+}
+
+export type Browsers = Readonly<Record<'ann' | 'ben' | 'cy', BrowserProfile>>;
+
 export class Site {
   readonly scheduler: Scheduler;
   readonly #server: SimServer;
@@ -43,6 +65,24 @@ export class Site {
 
   browser(name: string): BrowserProfile {
     return new BrowserProfile(name, '');
+  }
+
+  /** Continues a recorded scene. Call it before the first page opens. */
+  async restore({ at, server, browsers }: Scene): Promise<Browsers> {
+    const puts = Object.entries(server).map(([key, value]) => ({
+      type: 'put' as const,
+      key,
+      value: new Uint8Array(Buffer.from(value, 'base64')),
+    }));
+    await this.#server.disk.open(this.scheduler.director).batch(puts, { sync: true });
+    await this.scheduler.sleep(at);
+    const restored = async (name: keyof Browsers): Promise<BrowserProfile> => {
+      const browser = this.browser(name);
+      Object.assign(browser.localStorage, browsers[name].localStorage);
+      await restoreDatabases(JSON.stringify(browsers[name].databases), browser.indexedDB);
+      return browser;
+    };
+    return { ann: await restored('ann'), ben: await restored('ben'), cy: await restored('cy') };
   }
 
   /** Loads a page that opens `invite`, or else creates the group. Its user confirms every question. */

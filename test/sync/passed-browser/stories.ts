@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import type { Build, Site, Tab } from './site.ts';
 
-const note = 'a private note';
+export const note = 'a private note';
 
-const idOf = ({ group }: Tab): string => group.me?.id ?? assert.fail('no user');
-const typedIn = ({ form }: Tab): string => form.getSnapshot().text;
+export const idOf = ({ group }: Tab): string => group.me?.id ?? assert.fail('no user');
+export const typedIn = ({ form }: Tab): string => form.getSnapshot().text;
 const type = (tab: Tab, text: string): Promise<void> => tab.run(() => tab.form.set({ text }));
 
 async function linkOf(tab: Tab): Promise<string> {
@@ -49,7 +49,7 @@ async function queueAndPass(site: Site, build: Build) {
   const tab = await site.visit(cy.browser, await ben.run(() => ben.group.users.linkDevice()));
   await site.until('Ben', () => tab.group.me?.id === idOf(ben) && tab.group.pending.length === 0);
   await site.scheduler.sleep(3000);
-  return { tab, authors: ann.group.state.items.map(({ by }) => by), bensId: idOf(ben) };
+  return { tab, authors: ann.group.state.items.map(({ by }) => by) };
 }
 
 export const stories: Readonly<Record<string, (site: Site, build: Build) => Promise<void>>> = {
@@ -61,7 +61,7 @@ export const stories: Readonly<Record<string, (site: Site, build: Build) => Prom
     assert.equal(typedIn(cy), note);
     const next = await site.visit(cy.browser, link);
     assert.deepEqual([idOf(next), typedIn(next), await site.stores(cy.browser, note)], [idOf(ben), '', false]);
-    if (build === 'today') assert.equal(typedIn(cy), '');
+    assert.equal(typedIn(cy), '');
 
     await type(cy, `${note}, continued`);
     await next.close();
@@ -102,8 +102,8 @@ export const stories: Readonly<Record<string, (site: Site, build: Build) => Prom
     assert.equal(typedIn(await returnByOwnLink(site, build, true)), note);
   },
 
-  async 'her own personal link keeps her draft on another device, if that names her'(site, build) {
-    assert.equal(typedIn(await returnByOwnLink(site, build, false)), build === 'today' ? note : '');
+  async 'her own personal link keeps her draft on another device'(site, build) {
+    assert.equal(typedIn(await returnByOwnLink(site, build, false)), note);
   },
 
   async "her own personal link deletes the draft of the browser's later user"(site, build) {
@@ -124,16 +124,15 @@ export const stories: Readonly<Record<string, (site: Site, build: Build) => Prom
     assert.deepEqual([idOf(next), typedIn(next), await site.stores(cy.browser, 'of Ben')], [cysId, '', false]);
   },
 
-  async 'her queued change is kept from the next user, if it names her'(site, build) {
-    const { tab, authors, bensId } = await queueAndPass(site, build);
-    assert.deepEqual(authors, build === 'today' ? [] : [bensId]);
-    // A tracker has seen the browser as hers, so even a draft without a name is hers.
+  async 'her queued change is kept from the next user'(site, build) {
+    const { tab, authors } = await queueAndPass(site, build);
+    assert.deepEqual(authors, []);
     assert.equal(typedIn(tab), '');
     await tab.close();
     assert.equal(typedIn(await site.visit(tab.browser, tab.group.invite)), '');
   },
 
-  async 'a page of 1.0.0-rc.1 restores her outbox and her draft'(site, build) {
+  async 'a released page restores her outbox and her draft'(site, build) {
     const { ann, cy, cysId, invite } = await meet(site, build);
     cy.browser.computer.offlineUntil = site.scheduler.now + 5000;
     await cy.run(() => cy.sync.submit({ op: 'add', text: 'queued' }));
@@ -145,7 +144,7 @@ export const stories: Readonly<Record<string, (site: Site, build: Build) => Prom
     assert.equal(typedIn(tab), note);
   },
 
-  async 'a page of 1.0.0-rc.1 lists her kept change, and does not delete it'(site, build) {
+  async 'a released page lists her kept change, and does not delete it'(site, build) {
     const { ann, cy, invite } = await meet(site, build);
     cy.browser.computer.offlineUntil = site.scheduler.now + 5000;
     await cy.run(() => cy.sync.submit({ op: 'add', text: 'late' }));

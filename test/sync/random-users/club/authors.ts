@@ -4,7 +4,6 @@
  *
  * - She has sent it from a notice which says that it is, or may be, somebody else's.
  * - She is the new user that an invite has made of the maker's browser, which is how a removed user returns.
- * - A page of the release has run in the maker's browser since then. It does not record the users of its changes.
  *
  * It also checks that a browser which has forgotten its user is a new user, until it opens a personal link.
  */
@@ -18,7 +17,6 @@ interface Written {
   readonly browser: Browser;
   readonly maker: PersonId;
   readonly authors: Set<PersonId>;
-  isExempt: boolean;
 }
 
 export class Authors {
@@ -32,7 +30,6 @@ export class Authors {
   /** The users that existed when each browser forgot its user. */
   readonly #earlierUsers = new Map<Browser, ReadonlySet<PersonId>>();
   readonly #browsers = new Map<HostId, Browser>();
-  readonly #releasedTabs: PageView[] = [];
 
   constructor(journal: Journal<FaultKind>) {
     this.#journal = journal;
@@ -45,19 +42,13 @@ export class Authors {
   /** Returns a new text, which is unique, and no part of another. */
   write({ browser }: PageView, maker: PersonId): string {
     const text = `<text ${this.#written.size + 1}>`;
-    const isExempt = this.#releasedTabs.some((tab) => tab.browser === browser && tab.isAlive);
-    this.#written.set(text, { browser, maker, authors: new Set([maker]), isExempt });
+    this.#written.set(text, { browser, maker, authors: new Set([maker]) });
     return text;
   }
 
   /** Notes that a user sends a text although she has read that it may be somebody else's. */
   adopt(text: string | undefined, user: PersonId): void {
     this.#written.get(text ?? '')?.authors.add(user);
-  }
-
-  runsRelease(tab: PageView): void {
-    this.#releasedTabs.push(tab);
-    for (const written of this.#written.values()) written.isExempt ||= written.browser === tab.browser;
   }
 
   forgetsUser(browser: Browser): void {
@@ -109,7 +100,7 @@ export class Authors {
 
   #isOthers(text: string, user: PersonId): boolean {
     const written = this.#written.get(text);
-    return written !== undefined && !written.isExempt && !written.authors.has(user);
+    return written !== undefined && !written.authors.has(user);
   }
 
   #fail(kind: FaultKind, tab: PageView, text: string, user: PersonId): void {

@@ -171,7 +171,7 @@ export class People {
     const { browser } = tab;
     if (id === null || (forgetUser && !tab.isJudged)) return false;
     const witnesses = discard ? [] : this.#connectedTo(tab);
-    // The release has no such option. Its sign-out is held to that promise only to test the check.
+    // 1.0.0-rc.1 has no such option. Its sign-out is held to that promise only to test the check.
     const options = forgetUser && tab.build === 'today' ? { forgetUser, discard } : { id, discard };
     journal.tell(`${tab.name} signs out with ${JSON.stringify({ forgetUser, discard })}`);
     const error = await tab.run(({ signOut }) =>

@@ -102,7 +102,6 @@ export class Tab implements PageView {
       new SimProcess(world.scheduler, browser.computer),
       visit.session ?? {},
     );
-    if (!this.isJudged) world.authors.runsRelease(this);
   }
 
   get isAlive(): boolean {

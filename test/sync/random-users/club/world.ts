@@ -46,7 +46,8 @@ export class World {
     this.pages = pages;
     this.dice = dice;
     this.settings = {
-      hasServer: seed % 4 === 0,
+      // The server runs today's code, which refuses 1.0.0-rc.1.
+      hasServer: seed % 4 === 0 && !isOnRelease,
       isMixed: seed % 5 === 0,
       offerLinks: dice.chance(0.5),
       opening: {
