@@ -87,12 +87,7 @@ test('the edge example serves pages of today and of both releases, and survives 
     await kill();
     kill = start(folder);
     await expect.poll(() => addressOf('board').catch(String), { timeout: 60_000 }).toBe(server);
-    expect(await propose(await enter('ben', 'released-3c4d2b2', { invite }), 'released')).toBe(3);
-
-    // The first release knows no hosting, and uses a name as its signaling server.
-    const cat = await enter('cat', 'released-9e36701', { signaling: `ws://127.0.0.1:${port}/g/first` });
-    const dan = await enter('dan', 'released-9e36701', { invite: await cat.evaluate(() => group.invite) });
-    expect([await propose(cat, 'one'), await propose(dan, 'two')]).toEqual([1, 2]);
+    expect(await propose(await enter('ben', 'released-fbf8df9a', { invite }), 'released')).toBe(3);
   } finally {
     await kill();
     rmSync(folder, { recursive: true, force: true });

@@ -1,4 +1,4 @@
-/** `bindForm` with a real browser's fields, and the draft of a form beside a tab of 0.9.0. */
+/** `bindForm` with a real browser's fields, and the draft of a form beside a released tab. */
 import type { Page } from 'playwright/test';
 import type { Group } from '../src/index.ts';
 import { expect, test } from './fixtures.ts';
@@ -80,12 +80,12 @@ test('a reload keeps every field of a plain form, except passwords, payment fiel
   expect(await storedText(page)).not.toContain('New balls');
 });
 
-test('a tab of 0.9.0 neither sends nor deletes a form that is being corrected', async ({ page, harness }) => {
+test('a released tab neither sends nor deletes a form that is being corrected', async ({ page, harness }) => {
   await openForm(page, harness);
   await field(page, 'note').fill('Half typed');
   await page.evaluate(() => notes.propose('Too late').catch(() => null));
   const old = await page.context().newPage();
-  await open(old, `${harness}released-0f70c17e`);
+  await open(old, `${harness}released-fbf8df9a`);
   await expect(button(old, 'Try again')).toBeVisible();
   await button(page, 'Edit').click();
   await button(page, 'Replace').click();
@@ -95,15 +95,15 @@ test('a tab of 0.9.0 neither sends nor deletes a form that is being corrected', 
   await field(page, 'note').fill('Corrected');
 
   await page.goto('about:blank');
-  await open(old, `${harness}released-0f70c17e`);
-  await old.evaluate(() => notes.propose('From 0.9.0'));
-  await expect(old.locator('#status')).toHaveText('All changes are saved');
-  await old.evaluate(() => flotilla.trackSync(notes).draft('note').save());
+  await open(old, `${harness}released-fbf8df9a`);
+  await old.evaluate(() => notes.propose('From the release'));
+  await expect(old.locator('#status')).toContainText('Corrected');
+  await old.close();
 
   await openForm(page, harness);
   await expect(field(page, 'note')).toHaveValue('Corrected');
   await expect(page.locator('#status')).toContainText('The court is taken.');
   await button(page, 'Send').click();
   await expect(page.locator('#status')).toHaveAttribute('data-state', 'saved');
-  await expect.poll(() => old.evaluate(() => notes.state)).toEqual(['From 0.9.0', 'Corrected']);
+  await expect.poll(() => page.evaluate(() => notes.state)).toEqual(['From the release', 'Corrected']);
 });

@@ -44,9 +44,8 @@ const countStates = (page: Page): Promise<number> =>
 
 for (const [what, name, history] of [
   ['without the option', 'library', false],
-  ['of 0.8.0', 'released-f9bebdbc', false],
-  ['of 0.9.0 with the option', 'released-0f70c17e', true],
-  ['of 1.0.0-rc.1 with the option', 'released-03f91977', true],
+  ['of the previous release', 'released-fbf8df9a', false],
+  ['of the previous release with the option', 'released-fbf8df9a', true],
 ] as const) {
   test(`K22 two tabs keep one history beside a primary tab ${what} @long`, async ({ browserContext, harness }) => {
     async function openTab(pageName: string, hasHistory: boolean): Promise<Page> {

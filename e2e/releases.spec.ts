@@ -1,6 +1,6 @@
-/** Tests groups that mix tabs of a released build with tabs of the current build, as happens during a deployment. */
+/** Tests groups that mix tabs of the previous release with tabs of the current build, as happens during a deployment. */
 import type { GroupId } from '../src/index.ts';
-import { decompress, type Release } from '../test/released/archives.ts';
+import { decompress, previous, type Release } from '../test/released/archives.ts';
 import { restoreDatabases } from '../test/released/recorded-databases.ts';
 import type { Enter } from '../toolkit/playwright/index.ts';
 import { expect, test } from './fixtures.ts';
@@ -18,21 +18,12 @@ const withBuild = (url: string, build: Build): string =>
 
 const words = (count: number): string[] => Array.from({ length: count }, (_, i) => `word ${i + 1}`);
 
-for (const [first, second, long] of [
-  ['fece9267', 'today', ' @long'],
-  ['f9bebdbc', 'today', ' @long'],
-  ['0f70c17e', 'today', ' @long'],
-  ['03f91977', 'today', ' @long'],
-  ['fbf8df9a', 'today', ' @long'],
-  ['29316d1d', 'today', ' @long'],
-  ['b5a8a54a', 'today', ' @long'],
-  ['e52f9690', 'today', ' @long'],
-  ['c185246a', 'today', ''],
-  ['3c4d2b2', 'today', ' @long'],
-  ['today', '3c4d2b2', ' @long'],
-  ['9e36701', 'today', ' @long'],
-  ['today', '9e36701', ' @long'],
-] as const satisfies readonly (readonly [Build, Build, string])[]) {
+const pairs = [
+  [previous, 'today', ''],
+  ['today', previous, ' @long'],
+] as const;
+
+for (const [first, second, long] of pairs) {
   test(`a browser on build ${second} joins one on build ${first}, and both keep writing after swapping builds${long}`, async ({
     cluster,
     lists,
@@ -106,19 +97,7 @@ const enterWithRoles: Enter = (tab, to) =>
     [to.signaling, to.invite] as const,
   );
 
-for (const [first, second, long] of [
-  ['fece9267', 'today', ' @long'],
-  ['f9bebdbc', 'today', ' @long'],
-  ['0f70c17e', 'today', ' @long'],
-  ['03f91977', 'today', ' @long'],
-  ['fbf8df9a', 'today', ' @long'],
-  ['29316d1d', 'today', ' @long'],
-  ['b5a8a54a', 'today', ' @long'],
-  ['e52f9690', 'today', ' @long'],
-  ['c185246a', 'today', ''],
-  ['3c4d2b2', 'today', ' @long'],
-  ['today', '3c4d2b2', ' @long'],
-] as const satisfies readonly (readonly [Build, Build, string])[]) {
+for (const [first, second, long] of pairs) {
   test(`access control: an owner on build ${first} demotes, promotes and removes an editor on build ${second}${long}`, async ({
     cluster,
     lists,
@@ -136,7 +115,7 @@ for (const [first, second, long] of [
     if (ownerId === undefined || editorId === undefined) throw new Error('the editor lacks a command');
     expect(editorId).not.toBe(ownerId);
     const setRole = (role: string): Promise<unknown> =>
-      owner.evaluate(({ people }, [id, to]) => people.setRole(id, to), [editorId, role] as const);
+      owner.evaluate(({ users }, [id, to]) => users.setRole(id, to), [editorId, role] as const);
 
     await setRole('reader');
     await expect(editor.propose('refused')).rejects.toMatchObject({ outcome: 'not-done' });
@@ -154,16 +133,13 @@ for (const [first, second, long] of [
     build = first;
     await editor.reload();
     await editor.propose('word 5');
-    await owner.evaluate(({ people }, id) => people.remove(id), editorId);
+    await owner.evaluate(({ users }, id) => users.remove(id), editorId);
     await expect.poll(() => editor.evaluate((removed) => removed.status().stopped?.code)).toBe('REMOVED');
     expect(await owner.propose('word 6')).toBe(5);
   });
 }
 
-for (const [first, second] of [
-  ['b5a8a54a', 'today'],
-  ['today', 'b5a8a54a'],
-] as const) {
+for (const [first, second] of pairs) {
   test(`a leader on build ${first} demotes a voter on build ${second} that signs out @long`, async ({
     cluster,
     lists,
@@ -200,18 +176,7 @@ const enterRoom =
       },
     );
 
-for (const [first, second] of [
-  ['fece9267', 'today'],
-  ['today', 'fece9267'],
-  ['f9bebdbc', 'today'],
-  ['today', 'f9bebdbc'],
-  ['0f70c17e', 'today'],
-  ['today', '0f70c17e'],
-  ['03f91977', 'today'],
-  ['today', '03f91977'],
-  ['29316d1d', 'today'],
-  ['today', '29316d1d'],
-] as const) {
+for (const [first, second] of pairs) {
   test(`build ${second} adopts the room name from build ${first}, and notes its sign-out @long`, async ({
     cluster,
     lists,

@@ -85,7 +85,7 @@ async function startApplication(context: BrowserContext, site: string, directory
   };
 }
 
-/** Waits until the server has refused a tab. A current tab stops, and a released one keeps trying. */
+/** Waits until the server has refused a tab. */
 async function expectRefused(page: Page, outcome = 'open'): Promise<void> {
   if (outcome !== 'open') {
     expect(outcome).toContain('NOT_ALLOWED');
@@ -95,7 +95,7 @@ async function expectRefused(page: Page, outcome = 'open'): Promise<void> {
   await expect.poll(() => page.evaluate(describe)).toMatch(/NOT_ALLOWED|`authorize`/);
 }
 
-for (const build of ['library', 'released-c185246a']) {
+for (const build of ['library', 'released-fbf8df9a']) {
   test(`G1 the next user never acts as the previous one in ${build} @long`, async ({
     context,
     page,
@@ -148,8 +148,7 @@ for (const build of ['library', 'released-c185246a']) {
         await expect.poll(() => tab.evaluate(() => group.pending)).toMatchObject([{ isKept: true }]);
       }
       await closed.evaluate(() => group.close());
-      // A released primary tab overlooks a tab that closes before they are linked.
-      if (build === 'library') await expect.poll(pending).toBe(2);
+      await expect.poll(pending).toBe(2);
       await closed.close();
       await page.evaluate(() => group.close());
     };

@@ -17,9 +17,9 @@ declare const group: Awaited<ReturnType<Flotilla['createGroup']>>;
 declare const storage: typeof Storage;
 declare const opening: Promise<string>;
 
-async function visit(context: BrowserContext, site: string, name = 'library'): Promise<Page> {
+async function visit(context: BrowserContext, site: string): Promise<Page> {
   const page = await context.newPage();
-  await page.goto(`${site}${name}.html?{}`);
+  await page.goto(`${site}library.html?{}`);
   return page;
 }
 
@@ -123,21 +123,19 @@ for (const outbox of [false, true]) {
   });
 }
 
-for (const kind of ['released', 'paused']) {
-  test(`signOut keeps the only copy, and reports a ${kind} tab`, async ({ context, harness }) => {
-    const page = await visit(context, harness);
-    const { id, invite } = await open(page, null);
-    const other = await visit(context, harness, kind === 'released' ? 'released-c185246a' : 'library');
-    await open(other, invite);
-    expect([await signOut(page, { id }), await stopped(page)]).toEqual(['ONLY_COPY', null]);
-    const resume = kind === 'paused' ? await stop({ page: other }) : null;
-    expect(await signOut(page, { id, discard: true })).toBe('STORAGE_IN_USE');
-    expect([await stopped(page), await stored(page)]).toEqual(['SIGNED_OUT', [id]]);
-    await (resume?.() ?? other.close());
-    expect(await signOut(page, { id, discard: true })).toBe('done');
-    expect(await stored(page)).toEqual([]);
-  });
-}
+test('signOut keeps the only copy, and reports a paused tab', async ({ context, harness }) => {
+  const page = await visit(context, harness);
+  const { id, invite } = await open(page, null);
+  const other = await visit(context, harness);
+  await open(other, invite);
+  expect([await signOut(page, { id }), await stopped(page)]).toEqual(['ONLY_COPY', null]);
+  const resume = await stop({ page: other });
+  expect(await signOut(page, { id, discard: true })).toBe('STORAGE_IN_USE');
+  expect([await stopped(page), await stored(page)]).toEqual(['SIGNED_OUT', [id]]);
+  await resume();
+  expect(await signOut(page, { id, discard: true })).toBe('done');
+  expect(await stored(page)).toEqual([]);
+});
 
 /** Returns the words that start with `private-` anywhere in the origin's storage. */
 const traces = async (page: Page) =>

@@ -1,4 +1,4 @@
-/** A shopping list as readers of the tutorial wrote it for 0.6.0: without a bundler, releases or the sync status. */
+/** A shopping list without a bundler, releases or the sync status. */
 export const oldPage = `<!doctype html>
 <meta charset="utf-8" />
 <ul></ul>

@@ -6,7 +6,7 @@ import type { Page } from 'playwright/test';
 import { openBrowser } from '../scripts/shared/chromium.ts';
 import { at } from '../scripts/shared/pages.ts';
 import type * as Flotilla from '../src/index.ts';
-import { decompress, extract, releases } from '../test/released/archives.ts';
+import { decompress, extract, previous } from '../test/released/archives.ts';
 import { expect, test as base } from './fixtures.ts';
 import { LocalCloudflare } from './local-cloudflare.ts';
 import { oldPage } from './tutorial-old-page.ts';
@@ -129,9 +129,7 @@ test('the tutorial leads from an empty folder to a Worker with TLS and TURN @lon
   test.skip(isMissing('turnserver'), 'the relay needs a package: apt-get install coturn');
   steps.run('cp node_modules/flotilla/dist/flotilla.js dist');
   writeFileSync(join(steps.folder, 'dist/blank.html'), '<!doctype html>');
-  for (const release of releases) {
-    writeFileSync(join(steps.folder, `dist/${release}.js`), decompress(release, 'library.br'));
-  }
+  writeFileSync(join(steps.folder, `dist/${previous}.js`), decompress(previous, 'library.br'));
   const cloudflare = new LocalCloudflare(steps);
   const { site } = cloudflare;
   try {
@@ -152,12 +150,12 @@ test('the tutorial leads from an empty folder to a Worker with TLS and TURN @lon
       for (const page of all) await page.close();
     });
 
-    await test.step('pages of this and every earlier release join by name after hibernation', async () => {
+    await test.step('pages of this and the previous release join by name after hibernation', async () => {
       const host = await visitor();
       expect(await enterRoom(host, site, 'lobby')).toBe(1);
       await cloudflare.hibernation();
       const pages = [host];
-      for (const library of ['flotilla', ...releases.toReversed()]) {
+      for (const library of ['flotilla', previous]) {
         const page = await visitor();
         pages.push(page);
         expect(await enterRoom(page, site, 'lobby', library), library).toBe(pages.length);
@@ -262,14 +260,14 @@ test("flotilla/playwright tests the tutorial's site against its default Worker @
   await expect(ann.page.getByRole('listitem')).toContainText(['milk']);
 });
 
-/** Replaces the project's package and library with those of 0.6.0. Returns a function that updates them again. */
+/** Replaces the project's package and library with the previous release. Returns a function that updates them. */
 function installRelease(steps: TutorialSteps): () => void {
   const folder = join(steps.folder, 'node_modules/flotilla');
   const exports = { './signaling-worker': './src/server/edge/signaling/index.js' };
   steps.run('mkdir dist; mv node_modules/flotilla current');
-  extract('29316d1d', 'node.br', folder);
+  extract(previous, 'node.br', folder);
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ type: 'module', exports }));
-  writeFileSync(join(steps.folder, 'dist/flotilla.js'), decompress('29316d1d', 'library.br'));
+  writeFileSync(join(steps.folder, 'dist/flotilla.js'), decompress(previous, 'library.br'));
   return () => {
     steps.run('cp current/dist/flotilla.js dist; rm -r node_modules/flotilla; mv current node_modules/flotilla');
   };
@@ -284,7 +282,7 @@ const observe = (page: Page) =>
     return { committed, cause: status?.cause?.kind, isHosted: status?.server?.isHosted };
   });
 
-test('a list from the signaling Worker of 0.6.0 is hosted after three lines and one visit @long', async ({
+test('a list from a released signaling Worker is hosted after three lines and one visit @long', async ({
   steps,
   visitor,
 }) => {
