@@ -9,16 +9,20 @@ import { findBreaks } from './api/breaks.ts';
 import { currentDeclarations, type Declarations, programOf } from './api/declarations.ts';
 import { listedNames } from './api/listed-names.ts';
 import { writeReport } from './api/report.ts';
-import { commandLine, flagOption, textOption } from './shared/command-line.ts';
+import { command, nonEmpty } from './shared/command-line.ts';
 
-const help = `Usage: npm run api [-- options]
-
-Writes docs/api.txt, and compares it with the previous release.
-
-  --check           only compare; fail if docs/api.txt is out of date
-  --release <name>  make the current API that of the previous release, as test/released/<name>/api.br`;
-
-const { check, release } = commandLine(help, { check: flagOption, release: textOption(null) });
+const { check = false, release = null } = command(
+  'npm run api --',
+  'Writes docs/api.txt, and compares it with the previous release.',
+)
+  .option('--check', 'only compare; fail if docs/api.txt is out of date')
+  .option(
+    '--release <name>',
+    'make the current API that of the previous release, as test/released/<name>/api.br',
+    nonEmpty,
+  )
+  .parse()
+  .opts();
 
 const page = 'docs/api.txt';
 const released = 'test/released';

@@ -1,5 +1,5 @@
 /** `npm run check`: runs all static checks, two at a time, because most use one core. */
-import { commandLine } from './shared/command-line.ts';
+import { command } from './shared/command-line.ts';
 import { runStep } from './steps.ts';
 
 /** The checks, slowest first. Each is also an npm script. */
@@ -15,23 +15,16 @@ const checks = {
   format: 'format',
 };
 
-const help = `Usage: npm run check
-
-Runs these checks, and says how each went:
-
-${Object.entries(checks)
-  .map(([name, subject]) => `  npm run check:${name.padEnd(8)}${subject}`)
-  .join('\n')}`;
-
-commandLine(help, {});
+const list = Object.entries(checks).map(([name, subject]) => `  npm run check:${name.padEnd(8)}${subject}`);
+command('npm run check --', `Runs these checks, and says how each went:\n\n${list.join('\n')}`).parse();
 
 const waiting = Object.entries(checks);
 const lines: string[] = [];
 const work = async (): Promise<void> => {
   for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
     const [name, subject] = next;
-    const command = ['npm', 'run', '--silent', `check:${name}`];
-    lines.push(await runStep({ name: `check ${name}`, command, summary: () => subject }));
+    const words = ['npm', 'run', '--silent', `check:${name}`];
+    lines.push(await runStep({ name: `check ${name}`, command: words, summary: () => subject }));
   }
 };
 await Promise.all([work(), work()]);

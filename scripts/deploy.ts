@@ -5,18 +5,20 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { reasonOf } from '../src/vite/releases/refusal.ts';
 import { chooseWrangler } from '../toolkit/bin/deploy/wrangler-version.ts';
-import { commandLine, flagOption, textOption, usageError } from './shared/command-line.ts';
+import { command, usageError } from './shared/command-line.ts';
 
-const help = `Usage: npm run deploy -- [--name NAME] [--dry-run]
+const description = `Builds the demo and the documentation, and publishes them with a signaling server at https://NAME.YOU.workers.dev.
+It needs a Cloudflare account, and Node 22.19 or newer.`;
 
-Builds the demo and the documentation, and publishes them with a signaling server at https://NAME.YOU.workers.dev.
-It needs a Cloudflare account, and Node 22.19 or newer.
-
-  --name NAME  the site's name: lowercase letters, digits and dashes (default flotilla).
-               It replaces a Worker of that name in your account
-  --dry-run    only write the site and the Worker to dist/deploy. This needs no account, and works on Node 20`;
-
-const { name, 'dry-run': isDryRun } = commandLine(help, { name: textOption('flotilla'), 'dry-run': flagOption });
+const { name, dryRun: isDryRun = false } = command('npm run deploy --', description)
+  .option(
+    '--name <name>',
+    "the site's name: lowercase letters, digits and dashes. It replaces a Worker of that name in your account",
+    'flotilla',
+  )
+  .option('--dry-run', 'only write the site and the Worker to dist/deploy. This needs no account, and works on Node 20')
+  .parse()
+  .opts();
 
 // npm keeps an option that comes before `--`, and a dry run would then be a real deployment.
 for (const option of ['name', 'dry-run']) {
@@ -54,8 +56,8 @@ function wranglerOrExit(): string {
   }
 }
 
-const command = ['--yes', wranglerOrExit(), 'deploy', ...(isDryRun ? ['--dry-run', '--outdir', 'upload'] : [])];
-const { status, error } = spawnSync('npx', command, {
+const args = ['--yes', wranglerOrExit(), 'deploy', ...(isDryRun ? ['--dry-run', '--outdir', 'upload'] : [])];
+const { status, error } = spawnSync('npx', args, {
   cwd: folder,
   stdio: 'inherit',
   shell: process.platform === 'win32',

@@ -5,18 +5,17 @@ import { build } from 'vitepress';
 import { writePages } from './docs/pages.ts';
 import { makePortable } from './docs/portable.ts';
 import { writeReference } from './docs/reference.ts';
-import { commandLine, flagOption } from './shared/command-line.ts';
+import { command } from './shared/command-line.ts';
 import { at } from './shared/pages.ts';
 import { pathsBelow } from './shared/paths-below.ts';
 
-const help = `Usage: npm run docs -- [--worker]
+const description = `Builds the site into dist/site, for any folder of any web server: the pages of demo/, and in docs/ the documentation.
+Fails when a link leads to nothing. docs/teaching.md lists the environment variables for a published site.`;
 
-Builds the site into dist/site, for any folder of any web server: the pages of demo/, and in docs/ the documentation.
-Fails when a link leads to nothing. docs/teaching.md lists the environment variables for a published site.
-
-  --worker  build it for the Worker of npm run deploy instead, into dist/deploy/site`;
-
-const { worker: isForWorker } = commandLine(help, { worker: flagOption });
+const { worker: isForWorker = false } = command('npm run docs --', description)
+  .option('--worker', 'build it for the Worker of npm run deploy instead, into dist/deploy/site')
+  .parse()
+  .opts();
 
 // The two builds share no folder, so that the pages in dist/site never depend on a Worker.
 const folder = isForWorker ? 'dist/deploy' : 'dist';

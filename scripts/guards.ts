@@ -1,25 +1,27 @@
 /** `npm run guards`: mutation testing for the guards of one area. See docs/internals/maintaining.md. */
 import { readFileSync } from 'node:fs';
 import { relative } from 'node:path';
+import { Argument } from '@commander-js/extra-typings';
 import type { Plugin } from 'vite';
 import { startVitest } from 'vitest/node';
 import config from '../vite.config.ts';
 import { areas } from './guards/areas.ts';
 import { conditionsOf, instrument } from './guards/conditions.ts';
 import { clearKills, readKills } from './guards/kill-log.ts';
-import { commandLine, flagOption, nameArgument, textOption, usageError } from './shared/command-line.ts';
+import { command, nonEmpty, usageError } from './shared/command-line.ts';
 
 const names = Object.keys(areas);
-const help = `Usage: npm run guards -- AREA [--tests TEXT] [--resume]
-
-Disables each condition of an area in turn, and lists those for which no test fails.
-The areas are ${names.join(', ')}.
-
-  --tests TEXT  run the test files whose path contains TEXT, instead of the area's
-  --resume      skip the mutants that earlier runs have killed`;
-
-const options = commandLine(help, { area: nameArgument(names), tests: textOption(null), resume: flagOption });
-const { sources, tests } = areas[options.area ?? ''] ?? usageError(`name an area: ${names.join(', ')}`);
+const program = command(
+  'npm run guards --',
+  'Disables each condition of an area in turn, and lists those for which no test fails.',
+)
+  .addArgument(new Argument('<area>', 'the code to mutate').choices(names))
+  .option('--tests <text>', "run the test files whose path contains this text, instead of the area's", nonEmpty)
+  .option('--resume', 'skip the mutants that earlier runs have killed')
+  .parse();
+const [area] = program.processedArgs;
+const options = program.opts();
+const { sources, tests } = areas[area] ?? usageError(`name an area: ${names.join(', ')}`);
 const mutants = sources.flatMap((path) => conditionsOf(path, readFileSync(path, 'utf8')));
 
 const mutation: Plugin = {
@@ -35,7 +37,7 @@ if (!options.resume) clearKills();
 const { projects: _projects, ...testConfig } = config.test ?? {};
 await startVitest(
   'test',
-  options.tests === null ? [...tests] : [options.tests],
+  options.tests === undefined ? [...tests] : [options.tests],
   {
     ...testConfig,
     config: false,
@@ -55,4 +57,4 @@ await startVitest(
 const killed = readKills();
 const survivors = mutants.filter(({ id }) => !killed.has(id));
 for (const { id } of survivors) console.log(id);
-console.log(`${options.area}: ${mutants.length - survivors.length} of ${mutants.length} mutants killed`);
+console.log(`${area}: ${mutants.length - survivors.length} of ${mutants.length} mutants killed`);

@@ -3,14 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { commandLine, textOption, usageError } from './shared/command-line.ts';
-
-const help = `Usage: npm run models -- [--only TEXT]
-
-Checks each model exhaustively within its bounds. Then disables one rule at a time, and expects a counterexample.
-Needs Spin and a C compiler: the Debian packages spin and gcc.
-
-  --only TEXT  only the models whose name contains TEXT`;
+import { command, nonEmpty, usageError } from './shared/command-line.ts';
 
 /** The parameters of a run, in the order in which the model reads them. */
 type Bounds = Readonly<Record<string, number>>;
@@ -75,7 +68,13 @@ function check(name: string, allBounds: readonly Bounds[], folder: string): void
   }
 }
 
-const { only } = commandLine(help, { only: textOption('') });
+const description = `Checks each model exhaustively within its bounds. Then disables one rule at a time, and expects a counterexample.
+Needs Spin and a C compiler: the Debian packages spin and gcc.`;
+
+const { only = '' } = command('npm run models --', description)
+  .option('--only <text>', 'only the models whose name contains this text', nonEmpty)
+  .parse()
+  .opts();
 const chosen = Object.entries(models).filter(([name]) => name.includes(only));
 if (chosen.length === 0) usageError(`no model has "${only}" in its name`);
 

@@ -1,16 +1,15 @@
 /** `npm run mutants`: runs the mutant tests, and replaces their stale seeds. See `test/pinned-seeds.ts`. */
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
-import { commandLine, textOption, usageError } from './shared/command-line.ts';
+import { command, nonEmpty, usageError } from './shared/command-line.ts';
 
-const help = `Usage: npm run mutants -- [--only TEXT]
+const description = `Runs each mutant at its pinned seed. If that seed is missing or does not detect the mutant, searches for one that does.
+Writes it to the .seeds.json file beside the test. Fails when a mutant survives the search.`;
 
-Runs each mutant at its pinned seed. If that seed is missing or no longer detects the mutant, searches for one that does, and
-writes it to the .seeds.json file beside the test. Fails when a mutant survives the search.
-
-  --only TEXT  only the test files whose path contains TEXT, such as simulate-server`;
-
-const { only } = commandLine(help, { only: textOption('') });
+const { only = '' } = command('npm run mutants --', description)
+  .option('--only <text>', 'only the test files whose path contains this text, such as simulate-server', nonEmpty)
+  .parse()
+  .opts();
 
 const files = readdirSync('test', { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.seeds.json'))

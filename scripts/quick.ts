@@ -2,22 +2,21 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { relatedTests } from './quick/related-tests.ts';
-import { commandLine, textOption, usageError } from './shared/command-line.ts';
+import { command, nonEmpty, usageError } from './shared/command-line.ts';
 import { runStep, type Step } from './steps.ts';
 
-const help = `Usage: npm run quick -- [--since COMMIT]
+const description = `Checks the types and the lint rules of all code.
+For each changed or new file, runs the unit tests that import it most directly, and those in its folder of test/.
+Browser tests are left to npm test, and .long and .real tests to .ci/run, unless they have changed themselves.`;
 
-Checks the types and the lint rules of all code. For each changed or new file, runs the unit tests that import it most
-directly, and those in the folder of test/ that mirrors its folder. Browser tests are left to npm test, and
-.long and .real tests to .ci/run, unless they have changed themselves.
+const { since } = command('npm run quick --', description)
+  .option('--since <commit>', 'the commit to compare the working tree with', nonEmpty, 'HEAD')
+  .parse()
+  .opts();
 
-  --since COMMIT  the commit to compare the working tree with (default HEAD)`;
-
-const { since } = commandLine(help, { since: textOption('HEAD') });
-
-function gitPaths(command: string, ...args: readonly string[]): string[] {
-  const { status, stdout, stderr, error } = spawnSync('git', [command, '-z', ...args], { encoding: 'utf8' });
-  if (status !== 0) usageError(`git ${command} failed: ${error?.message ?? stderr.trim()}`);
+function gitPaths(action: string, ...args: readonly string[]): string[] {
+  const { status, stdout, stderr, error } = spawnSync('git', [action, '-z', ...args], { encoding: 'utf8' });
+  if (status !== 0) usageError(`git ${action} failed: ${error?.message ?? stderr.trim()}`);
   return stdout.split('\0').filter((path) => path !== '');
 }
 

@@ -6,16 +6,16 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { findDuplicates, readInvariantIds, readRules, type Rule } from './rules/rule-ids.ts';
-import { commandLine, flagOption } from './shared/command-line.ts';
+import { command } from './shared/command-line.ts';
 
-const help = `Usage: npm run rules -- [--check]
+const description = `Prints each rule of docs/internals/rules.md with its tests.
+Fails when a rule has none, or a test names a rule that is not there.
+Also fails when an id is defined twice, even as an invariant in docs/internals/simulation.md.`;
 
-Prints each rule of docs/internals/rules.md with its tests. Fails when a rule has none, when a test names a rule that is not there,
-or when an id is defined twice, also as an invariant in docs/internals/simulation.md.
-
-  --check  prints only what is wrong`;
-
-const { check: isCheck } = commandLine(help, { check: flagOption });
+const { check: isCheck = false } = command('npm run rules --', description)
+  .option('--check', 'prints only what is wrong')
+  .parse()
+  .opts();
 
 interface Test {
   readonly file: string;

@@ -1,4 +1,5 @@
 /** `npm run simulate:server`: the real server and real hosts in virtual time, checked against six invariants. */
+import { Option } from '@commander-js/extra-typings';
 import {
   coverageGaps,
   describeExemptions,
@@ -7,64 +8,56 @@ import {
 } from '../test/server-simulation/coverage.ts';
 import { serverMutants } from '../test/server-simulation/mutants/mutants.ts';
 import type { RunResult } from '../test/server-simulation/report.ts';
-import {
-  commandLine,
-  drawSeed,
-  flagOption,
-  maxSeed,
-  usageError,
-  wholeNumber,
-  wordOption,
-} from './shared/command-line.ts';
+import { command, drawSeed, parseSeed, usageError, wholeNumber } from './shared/command-line.ts';
 import { progress } from './shared/figures.ts';
 import { runSeeds, seedsFrom } from './simulate-server/pool.ts';
 import { firstSeedOf, planNames } from './simulate-server/seed-plans.ts';
 
-const help = `Usage: npm run simulate:server -- [--seeds N] [--plan NAME [--skip N] | --from SEED]
-                                  [--workers N] [--mutant NAME] [--counts]
-       npm run simulate:server -- --seed SEED [--mutant NAME]
-
-Runs the server and browsers in virtual time, with faults and the operator's procedures (docs/internals/simulation.md).
+const description = `Runs the server and browsers in virtual time, with faults and the operator's procedures (docs/internals/simulation.md).
 Fails when an invariant is violated, or when the runs did not exercise what they should.
 
-  --seeds N       how many seeds (default 100)
-  --plan NAME     runs the first seeds of a range, which decides the features of the runs:
-                    serve             \`flotilla serve\` at its root address
-                    backend           namespaces and a backend
-                    accounts          a backend with accounts
-                    cluster           several server processes
-                    hibernation       hibernation as at the edge
-                    node-hibernation  hibernation as in Node
-                    mixed             a mix of all features and faults
-                    people            phones, visitors and sign-outs, with only a signaling server
-                    adoption          a signaling server that starts to host an existing group
-                    releases          deployments of edits, forks and rollbacks of a machine with fingerprints
-                    personal-links    lost browsers and personal links, beside recoveries and released members
-  --skip N        leaves out the first N seeds of the plan
-  --from SEED     the first seed (default without --plan: a random one of the plan serve, which is printed)
-  --workers N     threads (default: one for each core)
-  --counts        prints how often each step and outcome occurred
-  --seed SEED     one run; prints its story and its hash, which is the same for the same seed and code
-  --mutant NAME   puts a known bug back`;
+A plan is a range of seeds, which decides the features of the runs:
 
-const given = commandLine(help, {
-  seeds: wholeNumber(100, 1, 10_000_000),
-  plan: wordOption(planNames),
-  skip: wholeNumber(null, 0, maxSeed),
-  from: wholeNumber(null, 0, maxSeed),
-  workers: wholeNumber(null, 1, 256),
-  counts: flagOption,
-  seed: wholeNumber(null, 0, maxSeed),
-  mutant: wordOption(serverMutants.map(({ name }) => name)),
-});
+  serve             \`flotilla serve\` at its root address
+  backend           namespaces and a backend
+  accounts          a backend with accounts
+  cluster           several server processes
+  hibernation       hibernation as at the edge
+  node-hibernation  hibernation as in Node
+  mixed             a mix of all features and faults
+  people            phones, visitors and sign-outs, with only a signaling server
+  adoption          a signaling server that starts to host an existing group
+  releases          deployments of edits, forks and rollbacks of a machine with fingerprints
+  personal-links    lost browsers and personal links, beside recoveries and released members`;
+
+const given = command('npm run simulate:server --', description)
+  .option('--seeds <n>', 'how many seeds', wholeNumber(1, 10_000_000), 100)
+  .addOption(
+    new Option('--plan <name>', 'runs the first seeds of a plan').choices(planNames).conflicts(['from', 'seed']),
+  )
+  .option('--skip <n>', 'leaves out so many seeds at the start of the plan', parseSeed)
+  .option(
+    '--from <seed>',
+    'the first seed (default without --plan: a random one of the plan serve, which is printed)',
+    parseSeed,
+  )
+  .option('--workers <n>', 'threads (default: one for each core)', wholeNumber(1, 256))
+  .option('--counts', 'prints how often each step and outcome occurred')
+  .option(
+    '--seed <seed>',
+    'one run; prints its story and its hash, which is the same for the same seed and code',
+    parseSeed,
+  )
+  .addOption(new Option('--mutant <name>', 'puts a known bug back').choices(serverMutants.map(({ name }) => name)))
+  .parse()
+  .opts();
 const mutant = serverMutants.find(({ name }) => name === given.mutant) ?? null;
 
-if (given.plan === null && given.skip !== null) usageError('--skip needs --plan');
-if (given.plan !== null && (given.from ?? given.seed) !== null) usageError('--plan excludes --from and --seed');
+if (given.plan === undefined && given.skip !== undefined) usageError('--skip needs --plan');
 
 function firstSeed(): number {
   const { plan, skip, seeds, from } = given;
-  if (plan === null) return from ?? drawSeed();
+  if (plan === undefined) return from ?? drawSeed();
   return firstSeedOf(plan, skip ?? 0, seeds) ?? usageError(`the plan ${plan} does not have that many seeds`);
 }
 
@@ -85,7 +78,7 @@ async function runBatch(first: number): Promise<boolean> {
     progress(`${++finished} of ${seeds.length}`);
     return 'continue';
   };
-  const results = await runSeeds(seeds, { mutant, workers: given.workers, done });
+  const results = await runSeeds(seeds, { mutant, workers: given.workers ?? null, done });
   progress('');
   if (given.counts) console.table(Object.fromEntries([...totalCounts(results)].sort(([a], [b]) => a.localeCompare(b))));
   const gaps = coverageGaps(results);
@@ -101,4 +94,4 @@ async function runBatch(first: number): Promise<boolean> {
   return failed + gaps.length === 0;
 }
 
-process.exitCode = (await (given.seed === null ? runBatch(firstSeed()) : replay(given.seed))) ? 0 : 1;
+process.exitCode = (await (given.seed === undefined ? runBatch(firstSeed()) : replay(given.seed))) ? 0 : 1;

@@ -2,16 +2,9 @@
  * `npm run soak`: searches for bugs that the fixed seeds of `.ci/run` miss. Each kind of round is a function of a
  * seed, and throws on failure.
  */
+import { Argument } from '@commander-js/extra-typings';
 import { mutants } from '../toolkit/simulation/mutants/all.ts';
-import {
-  commandLine,
-  flagOption,
-  maxSeed,
-  nameArgument,
-  seed as seedOption,
-  textOption,
-  wholeNumber,
-} from './shared/command-line.ts';
+import { command, drawSeed, maxSeed, nonEmpty, parseSeed, wholeNumber } from './shared/command-line.ts';
 import { killMembers } from './soak/crash/members.ts';
 import { killStore } from './soak/crash/store.ts';
 import { fuzzSignalingServer } from './soak/fuzz/signaling.ts';
@@ -22,7 +15,13 @@ import { playChaos, playScenarios, playTurnovers } from './soak/tabs.ts';
 import { playWeeks } from './soak/year.ts';
 import { runStep, type Step } from './steps.ts';
 
-type Options = typeof given;
+interface Options {
+  readonly minutes: number;
+  readonly only?: string;
+  readonly weeks: number;
+  readonly groups: number;
+  readonly json: boolean;
+}
 
 /** Kinds of rounds, by name. */
 const kinds: Readonly<Record<string, (seed: number, options: Options) => Promise<void>>> = {
@@ -35,12 +34,10 @@ const kinds: Readonly<Record<string, (seed: number, options: Options) => Promise
   year: playWeeks,
   server: playServer,
   postgres: playPostgres,
-  scenarios: (seed, { only }) => playScenarios(seed, only),
+  scenarios: (seed, { only = '' }) => playScenarios(seed, only),
 };
 
-const help = `Usage: npm run soak -- [NAME] [--minutes N] [--seed N] [--only TEXT] [--weeks N] [--groups N] [--json]
-
-Plays one round of what the name says:
+const description = `Plays one round of what the name says:
 
   store      kills a process that writes into a LevelDB store, eight times; the store has to hold what it acknowledged
   members    the same for members in Node, one of three or all; no command may be lost, and no vote given twice
@@ -55,25 +52,20 @@ Plays one round of what the name says:
 
 Without a name: one round of each but the last, and of these, with new seeds:
 
-  npm run simulate, with 50 seeds and with a known bug that it has to catch; the random ones of the unit tests
+  npm run simulate, with 50 seeds and with a known bug that it has to catch; the random ones of the unit tests`;
 
-  --minutes N  goes on with new seeds until so much time is over, or a round fails
-  --seed N     of the first round, the next one has one more (default: drawn, and printed)
-  --only TEXT  the scenarios with this text in their names
-  --weeks N    how long the year is (default 52)
-  --groups N   how many groups the server has (default 500)
-  --json       prints what happened in the year, or at the servers, as one JSON object, and nothing else`;
-
-const given = commandLine(help, {
-  name: nameArgument(Object.keys(kinds)),
-  minutes: wholeNumber(0, 0),
-  seed: seedOption(),
-  only: textOption(''),
-  weeks: wholeNumber(52),
-  groups: wholeNumber(500),
-  json: flagOption,
-});
-const { name, minutes, seed: first, json: asJson } = given;
+const program = command('npm run soak --', description)
+  .addArgument(new Argument('[name]').choices(Object.keys(kinds)))
+  .option('--minutes <n>', 'goes on with new seeds until so much time is over, or a round fails', wholeNumber(0), 0)
+  .option('--seed <seed>', 'of the first round, the next one has one more (default: drawn, and printed)', parseSeed)
+  .option('--only <text>', 'the scenarios with this text in their names', nonEmpty)
+  .option('--weeks <n>', 'how long the year is', wholeNumber(), 52)
+  .option('--groups <n>', 'how many groups the server has', wholeNumber(), 500)
+  .option('--json', 'prints what happened in the year, or at the servers, as one JSON object, and nothing else', false)
+  .parse();
+const [name = null] = program.processedArgs;
+const given = program.opts();
+const { minutes, seed: first = drawSeed(), json: asJson } = given;
 
 /** The property-based unit tests that take their seed from `FC_SEED`, and benefit from more cases. */
 const randomTests = [

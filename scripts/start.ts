@@ -10,7 +10,7 @@ import { text } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { build, type InlineConfig, type Plugin, preview } from 'vite';
-import { commandLine, flagOption, type Option, usageError, wholeNumber } from './shared/command-line.ts';
+import { command, nonEmpty, usageError, wholeNumber } from './shared/command-line.ts';
 import { at } from './shared/pages.ts';
 import { reachableAddresses } from './start/networks.ts';
 import { createSignalingServer, defaultSignalingServerOptions } from '../signaling-server/index.ts';
@@ -18,35 +18,33 @@ import { createSignalingServer, defaultSignalingServerOptions } from '../signali
 const loopback = '127.0.0.1';
 /** Signaling shares the port of the pages, so that firewalls, tunnels and proxies need only one. */
 const signalingPath = '/signaling';
-/** `--host` without an address. */
-const found = '';
-const hostOption: Option<string | null> = { fallback: null, read: (text) => text, bare: found };
-
-const help = `Usage: npm start -- [--host [ADDRESS]] [--https] [--port N] [--signaling-port N]
-
-Serves the demo and its signaling server, and prints the addresses to open.
-
-  --host [ADDRESS]    accept connections from other devices at this local address (default: detected).
-                      Invites and QR codes use it. For a tunnel, pass its https:// address
-  --https             generate a self-signed certificate, which browsers warn about. Phones need HTTPS to join
-  --port N            port of the pages (default 5173, or the next free port)
-  --signaling-port N  additional port of the signaling server, for local programs and for groups created by
-                      earlier versions (default ${defaultSignalingServerOptions.port})`;
+const parsePort = wholeNumber(0, 65_535);
 
 const {
-  host,
-  https: isSecure,
+  host = null,
+  https: isSecure = false,
   port: wantedPort,
-  'signaling-port': signalingPort,
-} = commandLine(help, {
-  host: hostOption,
-  https: flagOption,
-  port: wholeNumber(5173, 0, 65_535),
-  'signaling-port': wholeNumber(defaultSignalingServerOptions.port, 0, 65_535),
-});
+  signalingPort,
+} = command('npm start --', 'Serves the demo and its signaling server, and prints the addresses to open.')
+  .option(
+    '--host [address]',
+    'accept connections from other devices at this local address (default: detected). ' +
+      'Invites and QR codes use it. For a tunnel, pass its https:// address',
+    nonEmpty,
+  )
+  .option('--https', 'generate a self-signed certificate, which browsers warn about. Phones need HTTPS to join')
+  .option('--port <n>', 'port of the pages; if it is in use, the next free one', parsePort, 5173)
+  .option(
+    '--signaling-port <n>',
+    'additional port of the signaling server, for local programs and for groups created by earlier versions',
+    parsePort,
+    defaultSignalingServerOptions.port,
+  )
+  .parse()
+  .opts();
 
 /** With a tunnel the pages are served on loopback only, where the tunnel fetches them. */
-const tunnel = host?.includes('://') === true ? originOf(host) : null;
+const tunnel = typeof host === 'string' && host.includes('://') ? originOf(host) : null;
 
 function originOf(address: string): string {
   const { href = '', origin = '' } = URL.parse(address) ?? {};
@@ -121,7 +119,7 @@ let port = wantedPort;
  */
 function addresses(): string[] {
   if (tunnel !== null) return [tunnel];
-  const hosts = host === null ? [] : host === found ? reachableAddresses(networkInterfaces()) : [host];
+  const hosts = host === null ? [] : host === true ? reachableAddresses(networkInterfaces()) : [host];
   return hosts.map((each) => `${scheme}://${each}:${port}/`);
 }
 
@@ -179,14 +177,14 @@ const config: InlineConfig = {
   logLevel: 'warn',
   build: { outDir, minify: false, reportCompressedSize: false },
   // A tunnel has its own host name.
-  preview: { host: host === found ? true : loopback, port, allowedHosts: true, ...(secrets && { https: secrets }) },
+  preview: { host: host === true ? true : loopback, port, allowedHosts: true, ...(secrets && { https: secrets }) },
   plugins: [documentation(outDir), forOthers, shortWay],
 };
 await build(config);
 const { httpServer, middlewares } = await preview(config);
 open(httpServer as Server);
 ({ port } = httpServer.address() as AddressInfo);
-if (host !== null && host !== found && tunnel === null) {
+if (typeof host === 'string' && tunnel === null) {
   const http = secrets ? createSecureServer(secrets, middlewares) : createServer(middlewares);
   open(http);
   await once(http.listen({ host, port }), 'listening').catch((error: unknown) =>

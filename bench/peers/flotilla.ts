@@ -2,7 +2,8 @@
  * Flotilla's driver in the peers benchmark. Like the Go drivers (`workload/workload.go`), it runs in a process of its
  * own, and prints the processor time of all threads per command, in microseconds.
  */
-import { commandLine, nameArgument, wholeNumber } from '../../scripts/shared/command-line.ts';
+import { Argument } from '@commander-js/extra-typings';
+import { command, wholeNumber } from '../../scripts/shared/command-line.ts';
 import type { GroupId } from '../../src/ids.ts';
 import { defineByteMachine } from '../../src/machine/define-byte-machine.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
@@ -36,18 +37,20 @@ const groupId = 'A'.repeat(22) as GroupId;
 const throughWireFormat = (message: MemberMessage): MemberMessage =>
   decodeFrame(encodeFrame(groupId, message)).message as MemberMessage;
 
-const { layer, ...workload } = commandLine('Run by `npm run bench -- peers`.', {
-  layer: nameArgument(['wire', 'member', 'core']),
-  'warm-up': wholeNumber(0),
-  commands: wholeNumber(0),
-  'in-flight': wholeNumber(0),
-  'command-bytes': wholeNumber(0),
-});
+const program = command('flotilla.ts', 'Run by `npm run bench -- peers`.')
+  .addArgument(new Argument('[layer]').choices(['wire', 'member', 'core'] as const))
+  .requiredOption('--warm-up <n>', 'commands before the measurement', wholeNumber())
+  .requiredOption('--commands <n>', 'measured commands', wholeNumber())
+  .requiredOption('--in-flight <n>', 'commands that are pending at once', wholeNumber())
+  .requiredOption('--command-bytes <n>', 'the size of each command', wholeNumber())
+  .parse();
+const [layer] = program.processedArgs;
+const workload = program.opts();
 
 /** Allocates each command when it is proposed, as a client does. */
 const newCommands = (length: number): Commands<Uint8Array> => ({
   length,
-  at: (i) => (i < length ? new Uint8Array(workload['command-bytes']) : undefined),
+  at: (i) => (i < length ? new Uint8Array(workload.commandBytes) : undefined),
 });
 
 const group =
@@ -58,13 +61,13 @@ const group =
 if (globalThis.gc === undefined) throw new Error('the benchmark needs --expose-gc');
 // V8 specializes its code for the callbacks of the first `commit`, and compiles it again during the second.
 for (let i = 0; i < 2; i++) {
-  await group.commit(newCommands(workload['warm-up'] / 2), workload['in-flight']);
+  await group.commit(newCommands(workload.warmUp / 2), workload.inFlight);
   globalThis.gc();
 }
 const before = process.cpuUsage();
-await group.commit(newCommands(workload.commands), workload['in-flight']);
+await group.commit(newCommands(workload.commands), workload.inFlight);
 const { user, system } = process.cpuUsage(before);
-const expected = (workload['warm-up'] + workload.commands) * workload['command-bytes'];
+const expected = (workload.warmUp + workload.commands) * workload.commandBytes;
 for (const applied of group.states) {
   if (applied !== expected) throw new Error(`a member applied ${applied} bytes instead of ${expected}`);
 }
