@@ -81,7 +81,7 @@ for (const { name, configuration, run } of proxies) {
       const enter = through(address, () => false);
       const group = await cluster({ members: 1, isolation: 'browser', ...lists(), enter });
       const [a] = group.members;
-      await expect.poll(async () => (await a.status()).server).toEqual({ isHosted: true, isKept: true, problem: null });
+      await expect.poll(async () => (await a.status()).server).toEqual({ isHosted: true, problem: null });
       const b = await group.join();
       expect(await a.propose('one')).toBe(1);
       expect(await b.propose('two')).toBe(2);

@@ -23,7 +23,7 @@ test('a browser without WebRTC shares a group with one that has it, is cut off f
   const enter = through(server, () => hasWebRtc);
   const group = await cluster({ members: 1, isolation: 'browser', ...lists(), enter });
   const [a] = group.members;
-  await expect.poll(async () => (await a.status()).server).toEqual({ isHosted: true, isKept: true, problem: null });
+  await expect.poll(async () => (await a.status()).server).toEqual({ isHosted: true, problem: null });
   hasWebRtc = false;
   const b = await group.join();
   expect(await b.propose('one')).toBe(1);

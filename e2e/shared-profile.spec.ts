@@ -145,7 +145,7 @@ for (const build of ['library', 'released-fbf8df9a']) {
       const closed = await context.newPage();
       for (const tab of [page, closed]) {
         expect(await open(tab, 'id', 'queued')).toBe('open');
-        await expect.poll(() => tab.evaluate(() => group.pending)).toMatchObject([{ isKept: true }]);
+        await expect.poll(() => tab.evaluate(() => group.pending)).toMatchObject([{ isPersisted: true }]);
       }
       await closed.evaluate(() => group.close());
       await expect.poll(pending).toBe(2);

@@ -115,7 +115,7 @@ test('a page that may only use `ws:` has its group hosted, and a worker joins it
   try {
     const page = await openPage(browserContext, harness, 'one', `connect-src ${address.replace(/#.*/, '')}`);
     const invite = await open(page, { server: address });
-    await expect.poll(async () => (await status(page)).server).toEqual({ isHosted: true, isKept: true, problem: null });
+    await expect.poll(async () => (await status(page)).server).toEqual({ isHosted: true, problem: null });
     await write(page, 'page');
     await page.close();
     const worker = await openWorker(await openPage(browserContext, harness, 'two'));

@@ -78,7 +78,6 @@ const uses: Record<Exclude<keyof Counter, InternalMember>, (group: Counter) => u
   history: async ({ history }) => Promise.all((await history.list()).map((entry) => history.read(entry))),
   presence: (group) => group.presence.set({ name: group.memberId }),
   users: (group) => group.users.linkDevice(),
-  people: (group) => group.users.linkDevice(),
   invites: (group) => group.invites.create(),
   members: (group) => group.members.unban('A'.repeat(22) as HostId),
   commands: (group) => Promise.all([group.commands().next(), group.propose('+1')]),

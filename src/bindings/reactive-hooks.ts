@@ -77,8 +77,7 @@ interface OpenArguments {
   readonly options: object;
 }
 
-// oxlint-disable-next-line typescript/no-deprecated -- the released name
-const nobody: PresenceSnapshot<never> = { self: null, others: [], all: [], invalid: [], unfit: [] };
+const nobody: PresenceSnapshot<never> = { self: null, others: [], all: [], invalid: [] };
 
 /** The groups that have caught up. A component that mounts later must not return to the rendered state. */
 const caughtUp = new WeakSet<AnyGroup>();

@@ -13,11 +13,7 @@ export type { LinkActivity } from './link-activity.ts';
 export { defaultRaftOptions, type RaftOptions } from './options.ts';
 export { emptyState } from './initial-state.ts';
 export type { ProposeResult } from './commitment.ts';
-export {
-  peerProtocol,
-  /** @deprecated The old name of `peerProtocol`. */
-  peerProtocol as exchange,
-} from './peer-protocol.ts';
+export { peerProtocol } from './peer-protocol.ts';
 export { Raft, type RaftInit } from './raft.ts';
 export { type Random, seededRandom } from './random.ts';
 export type { ReadRequestResult } from './read-index.ts';

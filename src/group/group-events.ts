@@ -31,8 +31,6 @@ export interface GroupEvents<State, Command, Result> {
    * state has been loaded.
    */
   halted: RaftError;
-  /** @deprecated Renamed to `halted`. */
-  outgrown: RaftError;
   /** This member has stopped; the error gives the reason. No further events follow. */
   stopped: RaftError;
   /**

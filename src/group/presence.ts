@@ -64,8 +64,6 @@ export interface PresenceSnapshot<Value> {
   readonly all: readonly Present<Value>[];
   /** The members whose value is invalid according to the schema, sorted by id. They are excluded from `others`. */
   readonly invalid: readonly InvalidPresence[];
-  /** @deprecated Renamed to `invalid`. */
-  readonly unfit: readonly InvalidPresence[];
 }
 
 /**

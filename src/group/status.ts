@@ -52,10 +52,7 @@ export interface QuorumStatus {
 /** The status of the server (`flotilla serve`) that hosts the group, so that it stays available without browsers. */
 export interface ServerStatus {
   /** Whether the server hosts the group, is its leader, and would retain a quorum if every browser closed now. */
-  // Always set. It is optional because a test's own `Cluster` may build a status with only the earlier name.
-  readonly isHosted?: boolean;
-  /** @deprecated Renamed to `isHosted`. */
-  readonly isKept: boolean;
+  readonly isHosted: boolean;
   /**
    * Why the last request to host the group failed: the server refused it or could not be reached. Null if the server
    * accepted the group, or the first request is still pending. It can name the server's options, so show end users
@@ -119,20 +116,13 @@ export interface HibernationStatus {
 export type ServerLoss = 'lost' | 'deleted';
 
 /** What a feature knows about the server's hosting of the group. */
-export interface HostingStatus extends Required<Pick<ServerStatus, 'isHosted' | 'problem'>> {
+export interface HostingStatus extends Pick<ServerStatus, 'isHosted' | 'problem'> {
   /** Replaces `problem` for end users. */
   readonly userProblem?: string;
   readonly loss?: ServerLoss;
   /** Set if the server at the group's address is not the one whose vote the group needs. */
   readonly isReplaced?: true;
 }
-
-const serverStatus = ({ problem }: Pick<ServerStatus, 'problem'>, isHosted: boolean): ServerStatus => ({
-  problem,
-  isHosted,
-  // oxlint-disable-next-line typescript/no-deprecated -- the released name
-  isKept: isHosted,
-});
 
 /** The inputs to `groupStatus` that do not come from the replica. */
 interface StatusInputs
@@ -166,7 +156,7 @@ export function groupStatus(
   }: StatusInputs,
 ): GroupStatus {
   const own = replica.member.status();
-  const member = replica.resyncError ? { ...own, halted: replica.resyncError, outgrown: replica.resyncError } : own;
+  const member = replica.resyncError ? { ...own, halted: replica.resyncError } : own;
   const { stopped, durability, storageProblem, versionProblem } = member;
   const phase = stopped !== null ? 'stopped' : replica.hasJoined ? 'running' : 'joining';
   const seen = replica.reviewPeers(member);
@@ -203,7 +193,7 @@ export function groupStatus(
     noLeader: cause?.kind === 'not-hosted' ? (serverProblem ?? null) : sentence,
     conflicts,
     ...(unusedInvite && { unusedInvite }),
-    ...(server && { server: serverStatus(server, server.isHosted && canServerContinueAlone(member)) }),
+    ...(server && { server: { problem: server.problem, isHosted: server.isHosted && canServerContinueAlone(member) } }),
   };
   const shown = beforeHibernation === undefined ? status : asAvailable(status, beforeHibernation, clockCause(replica));
   const problem = mainProblem(shown, connection, serverProblem, { splitProblem, separateSide });
@@ -268,7 +258,7 @@ function asAvailable(status: GroupStatus, before: GroupStatus, remaining: Cause 
     quorum: { ...before.quorum, missing: quorum.missing.filter(isPage) },
     noLeader: null,
     ...(server && {
-      server: { ...serverStatus(server, before.server?.isHosted !== false), isHibernating: true as const },
+      server: { problem: server.problem, isHosted: before.server?.isHosted !== false, isHibernating: true as const },
     }),
   };
   delete available.cause;

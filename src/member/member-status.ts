@@ -54,10 +54,7 @@ export interface MemberStatus extends ReplicaStatus {
    *
    * MIGRATION_FAILED: `migrate` throws for the group's state. `state` is stale and reads reject until it succeeds.
    */
-  // Always set. It is optional because a test's own `Cluster` may build a status with only the earlier name.
-  readonly halted?: RaftError | null;
-  /** @deprecated Renamed to `halted`. */
-  readonly outgrown: RaftError | null;
+  readonly halted: RaftError | null;
   /** The progress of loading a snapshot, from 0 to 1; null if none is being loaded. */
   readonly loading: number | null;
   /**
@@ -130,7 +127,6 @@ export function statusFields(sources: StatusSources, stopped: RaftError | null):
     autopilot: peerServices.autopilot.status,
     pending: proposals.pending,
     halted: applier.refusal ?? machine.stateError,
-    outgrown: applier.refusal ?? machine.stateError,
     loading: snapshots.loading,
     download: snapshots.download,
     snapshotError: snapshots.error ?? snapshots.damage.error,
@@ -142,17 +138,9 @@ export function statusFields(sources: StatusSources, stopped: RaftError | null):
 
 /** Returns the complete status, without the optional fields that are absent. @internal */
 export function memberStatus(sources: StatusSources, stopped: RaftError | null): MemberStatus {
-  const {
-    storageProblem,
-    versionProblem,
-    dueError,
-    replayDifference,
-    halted = null,
-    ...fields
-  } = statusFields(sources, stopped);
+  const { storageProblem, versionProblem, dueError, replayDifference, ...fields } = statusFields(sources, stopped);
   return {
     ...fields,
-    halted,
     ...(storageProblem !== undefined && { storageProblem }),
     ...(versionProblem !== undefined && { versionProblem }),
     ...(dueError !== undefined && { dueError }),

@@ -21,7 +21,6 @@ import {
   inviteValidators,
   joinByInvite,
   restoreMember,
-  isImmediate,
   signalingIn,
   type UseHost,
   waitForState,
@@ -75,8 +74,6 @@ export type NodeCreateOptions<State, Command, Result, Value = unknown> = NodeHos
     readonly timeoutMs?: number;
     /** Resolves without waiting for `server`. Keep the group open until `status().server.isHosted`. Default: false. */
     readonly immediate?: boolean;
-    /** @deprecated Renamed to `immediate`. */
-    readonly atOnce?: boolean;
   };
 
 /** Options of `joinGroup` in Node. */
@@ -133,7 +130,7 @@ export async function createGroup<State, Command, Result, Value = unknown>(
   }
   const create = async (host: Host): Promise<Group<State, Command, Result, Value>> => {
     const group = await host.create(read.machine, signaling, read);
-    if (isImmediate(read) || serverKeyOf(signaling) === null) return group;
+    if (read.immediate || serverKeyOf(signaling) === null) return group;
     try {
       await untilHosted(group, host.internals().groups.platform.clock, read);
       return group;

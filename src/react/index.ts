@@ -448,15 +448,3 @@ export function useSyncStatus(...given: [source?: unknown, options?: object]): S
   useEffect(() => controls.update(), [controls, status]);
   return useMemo(() => controls.resultOf(status), [controls, status]);
 }
-
-/** @deprecated Renamed to `UsersView`. */
-export interface PeopleView extends Omit<UsersView, 'users'> {
-  readonly people: UsersView['users'];
-}
-
-/** @deprecated Renamed to `useUsers`. */
-// oxlint-disable-next-line typescript/no-deprecated -- the released name
-export function usePeople(): PeopleView {
-  const { me, users, invites } = useUsers();
-  return { me, people: users, invites };
-}

@@ -1,6 +1,4 @@
 /** `flotilla/server`: connects pages and hosts their groups inside your own Node HTTP server. */
-import type { FeedChange } from './backend/feed/feed-options.ts';
-import type { ServerGroupInfo, ServerRecoverOptions } from './namespaces/operations.ts';
 import { messageOf, type SuggestCommand } from './hosting/catalog/server-settings.ts';
 import { requirePackages, rethrow } from '../optional-package.ts';
 import { LevelDatabase } from '../storage/key-value/leveldb.ts';
@@ -81,12 +79,3 @@ export async function createServer(options: ServerOptions = {}): Promise<Flotill
   }
   return server;
 }
-
-/** @deprecated Renamed to `ServerGroupInfo`. */
-export type ListedGroup = ServerGroupInfo;
-
-/** @deprecated Renamed to `ServerRecoverOptions`. */
-export type RecoverOptions = ServerRecoverOptions;
-
-/** @deprecated Renamed to `FeedChange`. */
-export type Change<Command, Result> = FeedChange<Command, Result>;

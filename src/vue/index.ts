@@ -270,5 +270,5 @@ export function usePresence<State, Command, Result, Value>(
 export function usePresence(source: unknown, selector?: Selector): object {
   const { get, ...actions } = hooks.presence(source);
   if (selector !== undefined) return computed(hooks.selected(source, get, selector));
-  return { ...refsOf(get, ['self', 'others', 'all', 'invalid', 'unfit']), ...actions };
+  return { ...refsOf(get, ['self', 'others', 'all', 'invalid']), ...actions };
 }

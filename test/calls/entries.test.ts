@@ -154,6 +154,20 @@ const common = { ...tab, storage: 'memory', signal: undefined, machine: list, si
   number
 >;
 
+test('a removed name of an option or an event is rejected, not ignored', async () => {
+  for (const removed of ['atOnce', 'askToPersist']) {
+    const options = { ...common, [removed]: false } as never;
+    const { createGroup, joinGroup, openFromUrl, openGroup, openInApp, openRoom } = flotilla;
+    const calls = [createGroup, joinGroup, openFromUrl, openGroup, openInApp];
+    for (const open of calls) await expect(open(options)).rejects.toThrow(`unknown option "${removed}"`);
+    const room = { ...common, name: 'a room', [removed]: false };
+    await expect(openRoom(room as never)).rejects.toThrow(`unknown option "${removed}"`);
+  }
+  const group = await flotilla.createGroup(common);
+  expect(() => group.on('outgrown' as never, () => undefined)).toThrow('halted');
+  group.close();
+});
+
 test('a misspelt option is rejected, and the error names it', async () => {
   const create = (more: object): Promise<unknown> => flotilla.createGroup({ ...common, ...more });
   await expect(create({ signalling: signaling })).rejects.toThrow('unknown option "signalling"');

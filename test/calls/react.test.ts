@@ -18,7 +18,6 @@ const ofHooks: Readonly<Record<string, Call>> = {
   useOpenGroup: { right: [() => Promise.resolve(group), 'key'] },
   usePending: { right: [] },
   usePendingInOtherTabs: { right: [] },
-  usePeople: { right: [] },
   usePredictions: { right: [() => 1] },
   usePresence: { right: [] },
   useReplicated: { right: [() => 1, { isEqual: Object.is, optimistic: true }] },

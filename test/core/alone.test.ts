@@ -1,6 +1,5 @@
 /** Tests a replica before `enablePeers` is called, which `flotilla/core` allows. */
 import { expect, test } from 'vitest';
-import { exchange } from '../../src/core/index.ts';
 import { peerProtocol } from '../../src/core/peer-protocol.ts';
 import { emptyState } from '../../src/core/initial-state.ts';
 import { Raft } from '../../src/core/raft.ts';
@@ -51,14 +50,6 @@ test('one of three voters stays a pre-candidate alone, and continues its campaig
   raft.enablePeers(peerProtocol);
   raft.step({ kind: 'RequestPreVoteResponse', ...answer });
   expect(work(raft).map(({ kind, to }) => `${kind} ${to}`)).toEqual(['RequestVote b', 'RequestVote c']);
-});
-
-test('the deprecated `hear` and `exchange` still enable messages to peers', () => {
-  const raft = start('a', 'b', 'c');
-  // oxlint-disable-next-line typescript/no-deprecated -- that is what this test is about
-  raft.hear(exchange);
-  raft.campaign();
-  expect(work(raft).map(({ kind, to }) => `${kind} ${to}`)).toEqual(['RequestPreVote b', 'RequestPreVote c']);
 });
 
 test('a sole voter starts replicating to a learner that is added later', () => {

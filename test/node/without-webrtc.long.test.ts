@@ -54,7 +54,7 @@ test.each([
 ])('a group %s access control survives a creator that proposes and closes at once', async (_, used) => {
   const { server } = await serve();
   const created = await createGroup({ ...inMemory, machine: used, server });
-  expect(created.status().server).toEqual({ isHosted: true, isKept: true, problem: null });
+  expect(created.status().server).toEqual({ isHosted: true, problem: null });
   await created.propose('first');
   const { invite } = created;
   created.close();

@@ -47,7 +47,7 @@ async function expectAccounts(pages: Package, stored: MadeServer): Promise<void>
 
 /** Checks that the feed continues after the stored cursor, up to the note `today`. */
 async function expectFeed(flotilla: server.FlotillaServer, build: Package, { cursor }: MadeServer): Promise<void> {
-  const changes: server.Change<string, number>[] = [];
+  const changes: server.FeedChange<string, number>[] = [];
   for await (const change of flotilla.changes({ ...boardOf(build), feed: 'sql', after: cursor })) {
     changes.push(change);
     if (change.command === 'today') break;

@@ -84,7 +84,7 @@ test.each([
   const machineOf = (build: Build) => by(build.defineMachine) as ReturnType<typeof notesBy>;
   const { flotilla } = await mount();
   const page = await (await browser()).host.create(machineOf(today), signalingOf(flotilla.address('board')));
-  await expect.poll(() => page.status().server?.isKept, polling).toBe(true);
+  await expect.poll(() => page.status().server?.isHosted, polling).toBe(true);
   const old = await (await browser(released)).host.join(machineOf(released), page.invite);
   expect(await old.propose('old')).toBe(1);
   await page.setMinDurableCopies(3);

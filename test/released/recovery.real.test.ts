@@ -28,7 +28,7 @@ async function mergeAfterRollback<State>(
     return group;
   };
   const first = await open();
-  await expect.poll(() => first.status().server?.isKept, polling).toBe(true);
+  await expect.poll(() => first.status().server?.isHosted, polling).toBe(true);
   first.close();
   await server.flotilla.close();
   const volume = temporaryFolder();

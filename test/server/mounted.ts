@@ -62,8 +62,7 @@ export async function createInPage(address: string): Promise<List> {
   await until(
     group,
     ({ server, member }) =>
-      // oxlint-disable-next-line typescript/no-deprecated -- the group may be of an earlier release
-      Boolean(server?.problem) || (server?.isKept === true && member.role === 'follower' && member.leader !== null),
+      Boolean(server?.problem) || (server?.isHosted === true && member.role === 'follower' && member.leader !== null),
   );
   return group;
 }

@@ -18,8 +18,7 @@ export const reloadGraceMs = 2000;
 
 /** Returns why a member no longer applies commands, or null if it does. */
 export function haltOf({ member }: GroupStatus): Halt | null {
-  // oxlint-disable-next-line typescript/no-deprecated -- the group may be of an earlier release
-  return member.stopped ?? member.halted ?? member.outgrown;
+  return member.stopped ?? member.halted;
 }
 
 /** Returns a member's phase for reports, such as `running` or `halted with DIVERGED`. */

@@ -81,7 +81,7 @@ const page: GroupPage = {
   append: (bytes) => timed(() => group().propose(randomBytes(bytes), { timeoutMs: Infinity })),
   isSettled() {
     const { server, member } = group().status();
-    return server === undefined || (server.isHosted === true && member.leader !== null && member.role !== 'leader');
+    return server === undefined || (server.isHosted && member.leader !== null && member.role !== 'leader');
   },
   async candidateTypes() {
     const { peers } = await group().diagnose();

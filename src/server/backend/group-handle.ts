@@ -239,9 +239,5 @@ export function groupHandle({ replica, clock, inContext, closed }: GroupHandleIn
     get users() {
       return usersWithAccounts();
     },
-    // oxlint-disable-next-line typescript/no-deprecated -- the released name
-    get people() {
-      return usersWithAccounts();
-    },
   });
 }

@@ -1,7 +1,6 @@
 /**
  * `flotilla/edge`: connects pages and hosts their groups in a Cloudflare Worker, with a Durable Object per namespace.
  */
-import type { FeedChange } from '../backend/feed/feed-options.ts';
 import { validator } from '../../arguments.ts';
 import { systemClock } from '../../system-clock.ts';
 import { WorkerBackend } from './edge-backend.ts';
@@ -48,6 +47,3 @@ export function edgeServer<Env = unknown>(options: EdgeOptions<Env> = {}): EdgeS
     },
   };
 }
-
-/** @deprecated Renamed to `FeedChange`. */
-export type Change<Command, Result> = FeedChange<Command, Result>;

@@ -2,7 +2,6 @@
  * `flotilla/storage`: custom storage for pages and Node. Implement `KeyValueStore` and call `openDatabase`, or for full
  * control implement `Database`. Pass the result as the `database` option.
  */
-import type { RecordChange } from '../record-tables.ts';
 export { openIndexedDbStore } from './indexeddb-store.ts';
 export { type DatabaseOptions, type KeyValueDatabase, openDatabase } from './key-value-database.ts';
 export type { KeyValueChange, KeyValueStore } from './key-value-store.ts';
@@ -36,6 +35,3 @@ export type {
   StoredProposal,
   WriteOptions,
 } from '../storage.ts';
-
-/** @deprecated Renamed to `RecordChange`. */
-export type Change = RecordChange;

@@ -104,7 +104,6 @@ test.each([
   const status = page.status();
   expect(status.server).toEqual({
     isHosted: false,
-    isKept: false,
     problem: expect.stringContaining(message) as unknown,
   });
   expect([status.noLeader, page.serverLoss]).toEqual([status.problem, loss]);

@@ -54,7 +54,7 @@ async function loadChangedReducer(stage: Stage, site: Site): Promise<boolean> {
   const agrees = (each: Page): boolean => {
     const { group } = each;
     if (group === null || hasHalted(each)) return true;
-    const { id, members, halted = null } = group.status().member;
+    const { id, members, halted } = group.status().member;
     if (halted === null) return isDeepStrictEqual(group.state, pages.find((one) => !hasHalted(one))?.group?.state);
     // A reader may not request a snapshot, so it can only report the divergence: a known exception in the guarantees.
     const isReader = group.me?.role === 'reader' || members.some((one) => one.id === id && one.kind === 'reader');

@@ -45,7 +45,7 @@ test.for(Object.entries(frameworks))('hosts a group in %s, and leaves other path
   expect((await fetch(`${origin}/sync/readyz`)).status).toBe(200);
   const group = await createInPage(flotilla.address('board'));
   expect(await group.propose('one')).toBe(1);
-  expect(group.status().server).toEqual({ isHosted: true, isKept: true, problem: null });
+  expect(group.status().server).toEqual({ isHosted: true, problem: null });
   for (const path of ['/', '/keep', '/metrics', '/synchronous/keep', '/sync/other']) {
     expect(await (await fetch(origin + path)).text()).toBe('application');
   }

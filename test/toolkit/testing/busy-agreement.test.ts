@@ -21,7 +21,7 @@ function observer(quietWaitMs = 0): (...views: readonly View[]) => Promise<boole
   return (...views) => {
     now += 1000;
     current = views;
-    const members = views.map(([applied, , halted = null]) => ({ applied, commit: applied, halted, outgrown: null }));
+    const members = views.map(([applied, , halted = null]) => ({ applied, commit: applied, halted }));
     return agreement.holds(members.map((member) => ({ member }) as unknown as GroupStatus));
   };
 }
