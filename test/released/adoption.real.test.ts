@@ -26,9 +26,9 @@ async function build(project: ProjectFolder, name: string, library = 'flotilla')
 }
 
 /** Runs `npm run deploy` with a Wrangler that only builds, on a Node that seems new enough. */
-function deploy(project: ProjectFolder, ...args: readonly string[]): void {
+function deploy(project: ProjectFolder): void {
   const env = { ...process.env, NODE_ENV: undefined, NODE_OPTIONS: '--import ./new-node.js' };
-  execFileSync('npm', ['run', 'deploy', '--', ...args], { cwd: project.root, env, stdio: 'pipe' });
+  execFileSync('npm', ['run', 'deploy'], { cwd: project.root, env, stdio: 'pipe' });
 }
 
 function installStandIns(project: ProjectFolder): void {
@@ -70,8 +70,6 @@ test('a project of fece9267 follows the printed edits, deploys an edit, and keep
 
   project.edit('src/board.ts', 'limit: 3', 'limit: 1');
   project.edit('src/board.ts', "z.literal('add'),", "z.literal('add'), colour: z.string().optional(),");
-  expect(() => deploy(project, '--dry-run')).toThrow('have changed since the release');
-  expect(project.ids()).toHaveLength(1);
   deploy(project);
   expect(project.ids()).toHaveLength(2);
 

@@ -45,15 +45,7 @@ function pluginEdit({ config }: ViteProject, working: WorkingRules): string[] {
 }
 
 function deployEdit(): string[] {
-  // The script of the starter of 0.7.0, which knows whether it is a dry run.
-  const step = "spawnSync('npx', ['--no', '--', 'flotilla', 'release'], options).status !== 0";
-  const [old, same] = changeLine('deploy.js', /^const .* = spawnSync\('npx', .*\.\.\.args\], options\);/, String);
-  const uses = (file: string): boolean => existsSync(file) && /flotilla(', '| )(release|deploy)/.test(readText(file));
-  if (uses('package.json') || uses('deploy.js')) return [];
-  if (old !== undefined && same !== undefined) {
-    const added = `+if (!args.includes('--dry-run') && ${step}) process.exit(1);`;
-    return ['In deploy.js, release before each deployment:', old, added, same];
-  }
+  if (existsSync('package.json') && /flotilla (release|deploy)/.test(readText('package.json'))) return [];
   const script = /"deploy"\s*:\s*"/;
   const changed = changeLine('package.json', script, (line) => line.replace(script, '$&flotilla release && '));
   if (changed.length === 0) return ['Run `npx flotilla release` before each deployment.'];
