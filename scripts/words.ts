@@ -21,7 +21,6 @@ const projects: Readonly<Record<string, string>> = {
   'docs/guides/migrations.md': 'examples/board',
   'docs/guides/releases.md': 'examples/board',
   'docs/guides/vite.md': 'examples/board',
-  'docs/old-releases.md': 'examples/board',
   'docs/upgrading.md': 'templates/shared',
 };
 
@@ -29,13 +28,6 @@ const projects: Readonly<Record<string, string>> = {
 const readersFiles: Readonly<Record<string, readonly string[]>> = {
   'docs/guides/determinism.md': ['src/local-zone.ts'],
   'docs/guides/testing.md': ['deployment.config.ts', 'deployment/board.spec.ts'],
-  'docs/old-releases.md': [
-    'preload-lazy-chunks.ts',
-    'src/offline.ts',
-    'refused-cards.tsx',
-    'waiting-changes.tsx',
-    'use-changes.ts',
-  ],
   'CHANGELOG.md': ['src/lost-work.tsx'],
 };
 

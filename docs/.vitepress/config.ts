@@ -54,7 +54,6 @@ const lookUpChapters = [
     'signaling',
     ...guides('releases', 'manual-versions'),
     'upgrading',
-    'old-releases',
     'security',
   ]),
   chapter('Check the limits', ['comparison', 'guarantees', 'performance', 'browser-support']),
