@@ -1,7 +1,7 @@
 /** The reasons why one host refuses to admit another. Both sides see the same reason. */
 
 export const refusalReasons = [
-  /** The peer uses an incompatible version of the wire format. */
+  /** The peer's release is too old for a group, or it uses another major version of the wire format. */
   'version',
   /** The peer's signature does not match its key, or the key is not the expected one. */
   'wrong-key',

@@ -66,6 +66,7 @@ export class TransportConnector implements Connector {
       peerConnected: (link) => listener.peerConnected(link),
       peerDisconnected: (link) => listener.peerDisconnected(link),
       refused: (notice) => listener.refused(notice),
+      mismatchesChanged: (mismatches) => listener.mismatchesChanged?.(mismatches),
       admissionDenied: (why) => listener.admissionDenied?.(why),
       offered: (link, offer) => listener.offered?.(link, offer),
       tokenChanged: (...token) => listener.tokenChanged?.(...token),

@@ -12,6 +12,7 @@ import type {
 import type { ConnectionDeps } from './dialer.ts';
 import type { LinkLimit } from './link-limit.ts';
 import type { MeshPeer } from './mesh-peer.ts';
+import type { MismatchedPeers } from './mismatched-peers.ts';
 
 /** How long after joining a topic its hosts may take to reply to our hello. Until then, none counts as absent. */
 const greetingMs = 2000;
@@ -31,6 +32,7 @@ export interface JoinedGroup {
   privateDiscovery: PeerDiscovery | null;
   readonly discoveryAt: (signalingTopic: SignalingTopic) => PeerDiscovery;
   readonly refusals: RefusalNotice[];
+  readonly mismatched: MismatchedPeers;
   readonly linkLimit: LinkLimit;
   /** When the signaling server last accepted this host in a topic, from `Clock.now`. */
   connectedAt: number;
@@ -70,6 +72,8 @@ export function problemOf(
   // A server only accepts connections, so it skips this scan of all peers for each of its groups.
   if (state === 'connecting' || connect.way === 'door') return problem;
   if (clock.now() - joined.connectedAt < greetingMs) return 'peers-connecting';
-  const problems = [...peers.values()].map((peer) => peer.problemIn(joined.publicDiscovery.group));
+  const problems = [...peers.values()]
+    .filter((peer) => !joined.mismatched.has(peer))
+    .map((peer) => peer.problemIn(joined.publicDiscovery.group));
   return peerProblems.find((each) => problems.includes(each));
 }

@@ -141,6 +141,12 @@ export class MeshPeer implements DialedPeer {
     return this.#failures;
   }
 
+  /** Returns whether this host is in a signaling topic of `group`, or a peer relays its signals there. */
+  isPresentIn(group: GroupId): boolean {
+    const isPresent = (path: SignalPath): boolean => path.discovery.group === group && !path.discovery.hasLeft(path);
+    return !this.#isClosed && this.paths.all.some(isPresent);
+  }
+
   /**
    * Returns why this host is present on a signaling channel of `group` but is not connected. Returns undefined if it is
    * connected, was refused, or has stopped responding to signals.
@@ -160,6 +166,8 @@ export class MeshPeer implements DialedPeer {
       const isResponding = this.links.length > 0 || (attempt !== null && attempt.stage !== 'signaling');
       return this.#failures === 0 || isResponding ? 'peers-connecting' : undefined;
     }
+    // N9: the refusal was for a group. This host may have the room's group, and offers it on the next link.
+    if (failure === 'version-mismatch' && path.discovery.isRoom) return 'peers-connecting';
     if (failure === 'no-signaling' || failure === 'handshake-refused' || failure === 'version-mismatch')
       return undefined;
     return this.#capability === 'door' ? 'server-unreachable' : 'peers-unreachable';

@@ -11,6 +11,7 @@ import type { RoomKey } from '../../../src/identity/group-room.ts';
 import type { GroupId, NodeId } from '../../../src/ids.ts';
 import { MemoryDatabase } from '../../../src/storage/memory.ts';
 import type { ExclusionReason, PeerLink, RoomOffer } from '../../../src/transport/transport.ts';
+import { oldestMinor } from '../../../src/transport/wire-minors.ts';
 import { signalingUrl, list, listCalled, type List, Tabs, hostId } from '../../host/tabs.ts';
 import { cases } from '../../cases.ts';
 
@@ -69,6 +70,28 @@ async function gather(tabs: Tabs, numbers: readonly number[], more: Partial<Room
 }
 
 const stored = async (tabs: Tabs, number: number) => (await tabs.databases[number]?.groups()) ?? [];
+
+test('N9 a visitor creates no group while the host that may have one waits to dial again after a refusal', async () => {
+  const tabs = new Tabs();
+  const nothing = (): undefined => undefined;
+  let isFirst = true;
+  const connector = tabs.network.connector(hostId(0), oldestMinor - 1)(nothing);
+  connector.join(
+    {
+      credentials: await deriveCredentials(key.id, key.access),
+      signalingUrl,
+      member: `${hostId(0)}.AAAAAAAAAAA` as NodeId,
+      findExclusion: () => null,
+      founding: () => 'done',
+      // Like the refusal of another group, this ends the first link, and delays the next by 30 s.
+      checkPeer: () => (isFirst ? Promise.resolve({ reason: 'version', detail: '' }) : undefined),
+    },
+    { peerConnected: nothing, peerDisconnected: nothing, refused: () => (isFirst = false), signalingChanged: nothing },
+  );
+  void enter(tabs.open(1));
+  await tabs.pass(29_000);
+  expect([isFirst, await stored(tabs, 1)]).toEqual([false, []]);
+});
 
 describe('tabs that enter a room by name', () => {
   test('all join the same group', async () => {

@@ -7,7 +7,7 @@ import type { ChannelBinding, Lane, Link, LinkEnd } from '../../../src/transport
 import { MemoryLink } from '../../../toolkit/testing/links/memory-link.ts';
 import { SecureLink, type SecureLinkInit } from '../../../src/transport/mesh/secure-link.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
-import type { GroupEntry, RefusalNotice } from '../../../src/transport/transport.ts';
+import type { GroupEntry, RefusalNotice, VersionMismatch } from '../../../src/transport/transport.ts';
 
 export const group = 'GGGGGGGGGGGGGGGGGGGGGG' as GroupId;
 
@@ -41,6 +41,7 @@ export async function until(holds: () => boolean, what: string): Promise<void> {
 export class End {
   readonly told: string[] = [];
   readonly refusals: RefusalNotice[] = [];
+  readonly mismatches: VersionMismatch[] = [];
   readonly frames: Uint8Array[] = [];
   end: LinkEnd | null = null;
   link!: SecureLink;
@@ -100,6 +101,7 @@ export function secureEnd(init: EndInit, clock: Clock, raw: Link, tamper: Tamper
       received: (_link, frame) => end.frames.push(frame),
       linkMessageReceived: (_link, message) => end.told.push(message.kind),
       refused: (_link, _group, notice) => end.refusals.push(notice),
+      mismatched: (_link, _group, mismatch) => end.mismatches.push(mismatch),
       closed: (_link, closed) => (end.end = closed),
     },
   );

@@ -16,6 +16,7 @@ import {
 } from '../../../src/transport/wire/frame-codec.ts';
 import type { LinkMessage } from '../../../src/transport/wire/link-messages.ts';
 import type { GroupEntry } from '../../../src/transport/transport.ts';
+import { oldestMinor, wireMinor } from '../../../src/transport/wire-minors.ts';
 import type { End, EndInit } from './peers.ts';
 import { type Tamper, connect, credentialsOf, entryOf, group, memberOf, newSigner, secureEnd, until } from './peers.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
@@ -124,6 +125,62 @@ test('P14 a host that does not adopt the forced recovery of its peer refuses the
   await until(() => one.refusals.some(({ by, reason }) => by === 'them' && reason === 'recovered-twice'), 'the reason');
   expect(observed).toEqual([[later, alice.id]]);
   expect([one, other].some(isConnected)).toBe(false);
+});
+
+describe('N9 a host of another release', () => {
+  const ofGroup = { machineVersion: 1 };
+  const refusesUs: Partial<GroupEntry> = { checkPeer: () => Promise.resolve({ reason: 'version', detail: '' }) };
+
+  /** Returns our end of a link to a host with this minor version, once either has been refused. */
+  async function refusal(minor: number, theirs: EndInit, ours: Partial<GroupEntry> = {}, tamper = unchanged) {
+    const us = host(cast.alice, cast.secret, { ...ofGroup, ...ours });
+    const [end] = connect(us, { ...theirs, minor }, new VirtualClock(), [unchanged, tamper]);
+    await until(() => end.refusals.length > 0, 'the refusal');
+    return end;
+  }
+
+  test.each([
+    ['a group, if it is the previous one', oldestMinor, ofGroup],
+    ['a room, however old it is', 0, {}],
+  ])('is admitted to %s', async (_, minor, entry) => {
+    const ends = connect(host(cast.alice, cast.secret, entry), { ...host(cast.bob, cast.secret, entry), minor });
+    await until(() => ends.every(isConnected), 'the connection');
+    expect(ends.flatMap(({ mismatches }) => mismatches)).toEqual([]);
+  });
+
+  test('is refused and reported if it is older', async () => {
+    const end = await refusal(oldestMinor - 1, host(cast.bob, cast.secret, ofGroup));
+    expect(end.reasons).toEqual(['us version']);
+    expect(end.mismatches).toMatchObject([{ outdated: 'them', admission: { member: memberOf(cast.bob) } }]);
+  });
+
+  test('is reported if it is newer, and refuses us', async () => {
+    const end = await refusal(wireMinor + 2, host(cast.bob, cast.secret, refusesUs));
+    expect(end.mismatches).toMatchObject([{ outdated: 'us', admission: { kind: 'full' } }]);
+  });
+
+  test('is not reported if it lacks the secret, or was removed', async () => {
+    const stranger = await refusal(0, host(cast.mallory, cast.other));
+    const removed = await refusal(0, host(cast.bob, cast.secret), { findExclusion: () => 'removed-incarnation' });
+    expect(removed.reasons).toEqual(['us removed-incarnation']);
+    expect([...stranger.mismatches, ...removed.mismatches]).toEqual([]);
+  });
+
+  test('is not believed if it is not newer', async () => {
+    const end = await refusal(wireMinor, host(cast.bob, cast.secret, refusesUs));
+    expect([end.reasons, end.mismatches]).toEqual([['them version'], []]);
+  });
+
+  test.each([
+    ['Hello', null],
+    ['Hello', group],
+    ['Enter', null],
+    ['Enter', group],
+  ] as const)('is not believed if it sends a refusal instead of its %s, for the group %s', async (kind, refused) => {
+    const refuse = change(kind, () => ({ kind: 'Refuse', group: refused, reason: 'version', detail: '' }));
+    const end = await refusal(wireMinor + 2, host(cast.mallory, cast.other), {}, refuse);
+    expect([end.reasons[0], end.mismatches]).toEqual(['them version', []]);
+  });
 });
 
 describe('a host is refused with a specific reason when it', () => {
