@@ -4,6 +4,7 @@
  */
 import { invalid, orInvalid } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
+import type { Cause } from '../group/cause.ts';
 import type { Waiting } from '../group/status.ts';
 import type { SomeOptions } from '../sync/context.ts';
 import { validateSyncOptions } from '../sync/options.ts';
@@ -22,6 +23,9 @@ type AnyResult = SyncStatusResult<unknown>;
 /** Only the store of an open group has `submit`. */
 export type SyncStore = Store<SyncStatus> & Partial<Pick<AnyResult, 'submit'>>;
 
+const isRefused = (cause: Cause | null | undefined): boolean =>
+  cause?.kind === 'version-mismatch' && cause.reason === 'page-outdated';
+
 /**
  * Finds the store for a hook's arguments while rendering, so that a component never sees its previous group's status.
  */
@@ -30,12 +34,17 @@ export class SyncStores {
   #failure: { readonly error: unknown; readonly store: SyncStore } | undefined;
   /** A failure's store keeps its first options, but in React only the latest function knows the user's input. */
   #canReload: SomeOptions['canReload'];
+  readonly #refusal = new RaftError('UPGRADE_REQUIRED', 'the group refuses this release of Flotilla: update the page', {
+    userMessage: 'This page needs an update. Reload it to continue.',
+  });
 
   /** @throws RaftError INVALID_ARGUMENT */
   of(source: unknown, options: SomeOptions = {}): SyncStore {
     const validated = validateSyncOptions(options);
     const given = (source ?? stillOpening) as AnyOpenGroup;
     const status = orInvalid(() => given.status, 'group cannot be read: ');
+    // The call keeps waiting, but like a halted page, this one needs another build.
+    if (given.status === 'opening' && isRefused(given.cause)) return this.#afterFailure(this.#refusal, options);
     if (status !== 'failed') this.#failure = undefined;
     if (given.status === 'opening') return this.#whileOpening(given.waiting ?? null, validated);
     // A bare group has no `reopen`, and must not remove the one that another component has given to its tracker.

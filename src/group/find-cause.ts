@@ -94,17 +94,20 @@ export function groupCause(
   const { stopped, member } = facts;
   if (stopped !== null) return { kind: 'stopped', code: stopped.code, message: stopped.userMessage };
   if (replica.awaitsRecovery) return { kind: 'awaits-recovery' };
-  if (replica.isCopy) return connection ?? { kind: 'stale-data' };
+  const mismatch = connectivity.mismatch?.mayBeNeeded === true ? connectivity.mismatch.cause : undefined;
+  if (replica.isCopy) return connection ?? mismatch ?? { kind: 'stale-data' };
   const { hasQuorum, isMajorityLinked, stallProblem: stall, disks, due } = replica.member;
   const { progress } = replica.catchUp;
   // The slow replication that the leader reports may be this tab's own download.
   const isStalled = stall !== null && (stall !== 'replication' || progress === null);
   if (isStalled && (hasQuorum || !replica.hasJoined)) return { kind: 'stalled', reason: stall };
   if (progress !== null && connection?.kind !== 'offline') return { kind: 'loading', progress };
+  // A refused page may continue alone, while the server or the other members get none of its commands.
+  if (mismatch?.reason === 'page-outdated') return mismatch;
   if (hasQuorum) {
     if (!replica.hasJoined) return { kind: 'connecting', to: 'peers' };
-    if (connectivity.needsServerLink) return connection ?? { kind: 'not-admitted' };
-    if (disks.available < disks.required) return { kind: 'too-few-copies', ...disks };
+    if (connectivity.needsServerLink) return connection ?? mismatch ?? { kind: 'not-admitted' };
+    if (disks.available < disks.required) return mismatch ?? { kind: 'too-few-copies', ...disks };
     if (due.obstacle !== null) return { kind: 'due-waiting', reason: due.obstacle };
     return due.hasLongBacklog ? { kind: 'due-backlog' } : clockCause(replica);
   }
@@ -115,7 +118,7 @@ export function groupCause(
     return isCutOff ? connection : { kind: 'electing' };
   }
   if (connection !== undefined && connection.kind !== 'peers-unreachable') return connection;
-  return missingVoterCause(replica, facts, connection, serverProblem, connectivity);
+  return mismatch ?? missingVoterCause(replica, facts, connection, serverProblem, connectivity);
 }
 
 /**

@@ -171,6 +171,7 @@ export function groupStatus(
     stopped,
     ...seen,
   };
+  const { mismatch } = connectivity;
   const connection = connectionCause(connectivity);
   const apparent = groupCause(replica, facts, connection, server?.problem, connectivity);
   // In a group that works, a command can still wait for this tab's outbox or for its signature.
@@ -196,7 +197,7 @@ export function groupStatus(
     ...(server && { server: { problem: server.problem, isHosted: server.isHosted && canServerContinueAlone(member) } }),
   };
   const shown = beforeHibernation === undefined ? status : asAvailable(status, beforeHibernation, clockCause(replica));
-  const problem = mainProblem(shown, connection, serverProblem, { splitProblem, separateSide });
+  const problem = mainProblem(shown, connection, serverProblem, { splitProblem, separateSide, mismatch });
   return problem === undefined ? shown : { ...shown, problem };
 }
 
@@ -216,7 +217,7 @@ function mainProblem(
   status: GroupStatus,
   connection: Cause | undefined,
   serverProblem: string | undefined,
-  { splitProblem, separateSide }: Pick<StatusInputs, 'splitProblem' | 'separateSide'>,
+  { splitProblem, separateSide, mismatch }: Pick<StatusInputs, 'splitProblem' | 'separateSide' | 'mismatch'>,
 ): string | undefined {
   const { stopped, member, cause, noLeader, durability, storageProblem, versionProblem, signaling } = status;
   const ending = stopped ?? member.halted;
@@ -230,7 +231,9 @@ function mainProblem(
   }
   const isIsolated = signaling !== 'connected' && connection && isolatingCauses.includes(connection.kind);
   const signalingProblem = isIsolated ? describeCause(connection, 0) : status.signalingProblem;
-  const warning = versionProblem ?? storageProblem ?? signalingProblem ?? serverProblem ?? noLeader ?? undefined;
+  // A refused page of an earlier release cannot tell its own user.
+  const outdated = mismatch && describeCause(mismatch.cause, 0);
+  const warning = versionProblem ?? storageProblem ?? signalingProblem ?? serverProblem ?? noLeader ?? outdated;
   // A rejected side harms nothing here, so it must hide no warning.
   return split === separateSideSentences.rejected ? (warning ?? split) : (split ?? warning);
 }

@@ -21,7 +21,7 @@ import type { UnsavedCounts } from './texts.ts';
 import type { Draft, SubmitOptions, Submitted, SyncNotice, SyncStatus, SyncTracker } from './types.ts';
 import { createUpdates } from './updates.ts';
 import { Upgrading } from './upgrading.ts';
-import { problemsOf, remarksOf, waysOut } from './ways-out.ts';
+import { outdatedPeerNotices, problemsOf, remarksOf, waysOut } from './ways-out.ts';
 
 const missingOutboxWarning =
   'trackSync cannot keep pending changes across a reload, because the group has no outbox: open it with `outbox: true`, or with `outbox: false` to accept that';
@@ -172,7 +172,10 @@ class Tracker implements StatusSource {
       this.#unusedLink,
     ];
     // `concat` copies a long list as a block, which `flatMap` does not.
-    const notices = [line].concat(...parts.map((part) => part.notices()), this.#people?.notices() ?? []);
+    const notices = [line, ...outdatedPeerNotices(this.#context)].concat(
+      ...parts.map((part) => part.notices()),
+      this.#people?.notices() ?? [],
+    );
     return { state, notices, labels: this.#context.texts.labels };
   }
 

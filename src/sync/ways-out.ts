@@ -1,24 +1,35 @@
 /** Says what keeps a group from working normally, and which steps this user can take against it. */
+import { mismatchSentences } from '../group/cause-sentences.ts';
 import { peopleOf } from '../group/personal-links.ts';
 import { separateSideSentences } from '../group/split.ts';
 import type { GroupStatus } from '../group/status.ts';
 import { hostOf } from '../ids.ts';
 import type { SomeGroup, SyncContext, Updates } from './context.ts';
 import type { SyncQuestion } from './texts.ts';
-import type { NoticeAction } from './types.ts';
+import type { NoticeAction, SyncNotice } from './types.ts';
 
-/** Returns the status if it has a problem. A notice explains a `versionProblem`, which must not hide a lesser one. */
+const waitsForMismatch = ({ cause }: GroupStatus): boolean => cause?.kind === 'version-mismatch';
+
+/**
+ * Returns the status if it has a problem. A notice explains a `versionProblem`, which must not hide a lesser one.
+ * Another explains an outdated peer that this page does not wait for.
+ */
 function statusWithProblem(group: SomeGroup): GroupStatus | null {
   const status = group.status();
   if (status.problem === undefined || status.problem === separateSideSentences.rejected) return null;
+  if (status.problem === mismatchSentences['peer-outdated'] && !waitsForMismatch(status)) return null;
   if (status.problem !== status.versionProblem) return status;
-  const { server } = group.control.owner.status();
-  const problem = status.storageProblem ?? status.signalingProblem ?? server?.userProblem ?? server?.problem;
+  const { server, mismatch } = group.control.owner.status();
+  const outdatedServer = mismatch?.cause.reason === 'server-outdated' ? mismatchSentences['server-outdated'] : null;
+  const serverProblem = server?.userProblem ?? server?.problem ?? outdatedServer;
+  const problem = status.storageProblem ?? status.signalingProblem ?? serverProblem;
   return problem ? { ...status, problem } : null;
 }
 
 /** Returns what to ask before a recovery; null if none would help. */
 function recoveryQuestion({ group, texts }: SyncContext): SyncQuestion | null {
+  // N9: a refused member may have newer commands, and an update brings it back.
+  if (group.control.owner.status().mismatch?.mayBeNeeded === true) return null;
   if (group.serverLoss !== null) return group.serverLoss === 'lost' ? texts.recoverHere : null;
   const { cause } = group.status();
   if (cause?.kind === 'no-quorum') {
@@ -59,6 +70,16 @@ export function remarksOf({ group, texts }: SyncContext): string[] {
   if (group.control.owner.status().separateSide !== 'rejected') return [];
   // Without a leader, `problem` has said it already.
   return statusWithProblem(group)?.problem?.includes(separateSideSentences.rejected) ? [] : [texts.split(true)];
+}
+
+/** Returns the notice about an outdated peer, unless the status line says that this page waits for it. */
+export function outdatedPeerNotices({ group, texts }: SyncContext): SyncNotice[] {
+  const status = group.status();
+  const cause = group.control.owner.status().mismatch?.cause;
+  if (cause?.reason !== 'peer-outdated' || waitsForMismatch(status)) return [];
+  const problem = `${mismatchSentences[cause.reason].replace(/^./, (first) => first.toUpperCase())}.`;
+  const text = texts.problem({ ...status, cause, problem });
+  return [{ id: 'outdated-peer', kind: 'update', text, actions: [] }];
 }
 
 function hasSplitNotice({ group }: SyncContext): boolean {

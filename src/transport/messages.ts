@@ -509,6 +509,12 @@ export interface SplitReport extends Route {
   readonly seen: SeparateSide | null;
 }
 
+/** How many hosts with write access a server refuses, because their release is too old (N9). Replaces the last one. */
+export interface OutdatedPeers extends Route {
+  readonly kind: 'OutdatedPeers';
+  readonly count: number;
+}
+
 export type RecoveryMessage =
   | SplitReport
   | LogRequest
@@ -527,5 +533,6 @@ export type GroupMessage =
   | Rooms
   | Secrets
   | SignOuts
+  | OutdatedPeers
   | Compression
   | RecoveryMessage;

@@ -46,6 +46,24 @@ test('the status and `submit` leave a group as soon as the source does', async (
   expect(group.pending).toEqual([]);
 });
 
+test('N9 a page that is refused while it opens looks for an update, until the refusal ends', async () => {
+  const waiting = { present: 1, signaling: 'connected', reason: 'waiting' } as const;
+  const opening = (reason: 'page-outdated' | 'peer-outdated') =>
+    ({ status: 'opening', waiting, cause: { kind: 'version-mismatch', reason } }) as const;
+  const source = shallowRef(opening('page-outdated'));
+  const checkForUpdate = (): Promise<string> => Promise.resolve('next');
+  const scope = effectScope();
+  onTestFinished(() => scope.stop());
+  const sync = scope.run(() => vue.useSyncStatus(source, { checkForUpdate })) ?? expect.unreachable();
+  await expect
+    .poll(() => sync.value.notices)
+    .toMatchObject([
+      { text: 'A newer version is available. Reload the page to get it.', actions: [{ label: 'Reload' }] },
+    ]);
+  source.value = opening('peer-outdated');
+  expect(sync.value.notices).toMatchObject([{ text: 'waiting', actions: [] }]);
+});
+
 test("React uses the provider's group, keeps its tracker's options, and refuses a missing provider", async () => {
   const tabs = new Tabs();
   const group = await tabs.opened(tabs.open(0).create(list, signalingUrl, {}));

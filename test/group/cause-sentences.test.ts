@@ -86,6 +86,11 @@ const table: { readonly [Of in Kind]: readonly Row<Of>[] } = {
     [{ missing: ['Ann', null, null].map(absent), needed: 2 }, 'nothing', 'for any 2 of Ann and 2 others to'],
     [{ missing: [null, null, null].map(absent), needed: 2 }, 'nothing', 'for 2 more people to'],
   ],
+  'version-mismatch': [
+    [{ reason: 'page-outdated' }, 'nothing', 'this page needs an update'],
+    [{ reason: 'peer-outdated' }, 'nothing', 'another tab or device must reload'],
+    [{ reason: 'server-outdated' }, 'server', 'the server must be updated'],
+  ],
   electing: [[{}, 'nothing']],
   'too-few-copies': [[{ required: 2, available: 1 }, 'nothing', 'another device']],
   'due-waiting': [

@@ -171,6 +171,7 @@ export const groupSamples: { readonly [K in GroupMessage['kind']]: Extract<Group
     rival: { host: hosts[1], generation: [], isFixed: true, rejected: group, isOutsider: true },
     seen: 'unresolved',
   },
+  OutdatedPeers: { kind: 'OutdatedPeers', from, to, count: 2 },
   RerunRequest: { kind: 'RerunRequest', from, to, since: 2, at: 256 },
   RerunCommands: { kind: 'RerunCommands', from, to, since: 2, at: 256, ids: ['session@5#2-4'] },
 };

@@ -100,6 +100,8 @@ function haveSameLog(one: Basis, other: Basis): boolean {
 /** A server that is merely unreachable will return with its data, so it is no reason to recover. */
 function needsRecovery({ context: { group, replicas }, replica: { member } }: VisitRecoveryInit): boolean {
   if (replicas.isStopped() || member.isEmpty || member.hasQuorum) return false;
+  // N9: a refused member may have newer commands, and cannot send its log.
+  if (group.control.owner.status().mismatch?.mayBeNeeded === true) return false;
   return group.serverLoss === null ? group.status().cause?.kind === 'no-quorum' : group.serverLoss === 'lost';
 }
 
