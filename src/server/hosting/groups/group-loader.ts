@@ -15,6 +15,7 @@ import { type GroupSlot, noEntry, retryMs } from './group-slot.ts';
 import { type GroupProblem, HostedGroup } from './hosted-group.ts';
 import type { HostingContext } from './hosting-context.ts';
 import { messageOf } from '../catalog/server-settings.ts';
+import { logMismatches } from './mismatch-log.ts';
 import { SizeLimit } from './size-limit.ts';
 import { SnapshotIntake } from './snapshot-intake.ts';
 import { RecoveryPeers } from '../recovery/recovery-peers.ts';
@@ -76,7 +77,7 @@ export class GroupLoader {
       if (context === undefined) throw group.status().stopped ?? new RaftError('CLOSED', 'the group was closed');
       const isImported = slot.entry.restore === 'imported' && !context.replicas.visible.member.isEmpty;
       const recovery = new RecoveryPeers({ context, deps: this.#context.deps, checkpoint, isImported });
-      context.features.push(recovery, this.#superseded.watch(context));
+      context.features.push(recovery, this.#superseded.watch(context), logMismatches(context, settings));
       context.features.push(new PresenceRelay(context, (link) => connections.pauseOf(link.signalingName)));
       const isOwned = slot.entry.owner === backendOwner;
       context.features.push(new AccountLinks({ context, connections, recovery, isOwned }));

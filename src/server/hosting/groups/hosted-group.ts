@@ -13,6 +13,7 @@ import type { RightsCheckpoint } from '../catalog/checkpoint.ts';
 import type { FeedRetention } from './feed-retention.ts';
 import type { GroupIndex, IndexEntry } from '../catalog/group-index.ts';
 import { type ServerSettings, suggestCommand } from '../catalog/server-settings.ts';
+import { listDevices } from './mismatch-log.ts';
 import type { SizeLimit } from './size-limit.ts';
 import type { SnapshotIntake } from './snapshot-intake.ts';
 import { tableOf } from '../../../features/access-control/member/access-policy.ts';
@@ -275,6 +276,17 @@ export class HostedGroup {
     if (unresponsive.length > 0) {
       const waiting = `its recovery waits for the logs of these connected devices: ${unresponsive.join(', ')}`;
       return { cause: 'no-majority', advice: `${waiting}. To continue without them, ${recover}` };
+    }
+    const { outdatedWriters } = this.recovery.context.attachment;
+    if (outdatedWriters.length > 0) {
+      const advice = `it has no quorum, and these devices must reload an updated page: ${listDevices(outdatedWriters)}`;
+      return { cause: 'no-majority', advice };
+    }
+    if (status.cause?.kind === 'version-mismatch') {
+      return {
+        cause: 'no-majority',
+        advice: 'it has no quorum, because its pages refuse this release. Update the server',
+      };
     }
     if (this.isClone) {
       const advice = `its store was cloned or rolled back. If no other server hosts the group, ${recover}`;
