@@ -85,9 +85,10 @@ export async function bundle(folder: URL): Promise<{ readonly worker: string; re
 }
 
 /** Bundles the main entry point of a released package, of which each tab evaluates all modules. */
-export async function bundleReleased(input: string): Promise<string> {
+export async function bundleReleased(input: string, plugins: Plugin[] = []): Promise<string> {
   const { output } = await build({
     input,
+    plugins,
     platform: 'browser',
     external: neverLoaded,
     logLevel: 'silent',
