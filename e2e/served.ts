@@ -17,20 +17,32 @@ export interface Served {
   readonly server: ChildProcess;
   /** The address that pages pass as `server`, including the server's key. */
   readonly address: string;
+  /** The lines that it has printed so far. */
+  readonly log: readonly string[];
 }
 
 /**
  * Starts `flotilla serve` with the given arguments, and resolves when it is listening.
  * @param port the port to listen on; 0 picks a free port
  */
-export async function serve(port: number, ...given: readonly string[]): Promise<Served> {
-  const command = ['--import', 'tsx', at('toolkit/bin/cli.ts'), 'serve', '--json', '--port', String(port), ...given];
+export function serve(port: number, ...given: readonly string[]): Promise<Served> {
+  return serveWith(['--import', 'tsx', at('toolkit/bin/cli.ts')], port, ...given);
+}
+
+/** Like `serve`, with Node's arguments for another build of the command. */
+export function serveWith(cli: readonly string[], port: number, ...given: readonly string[]): Promise<Served> {
+  const command = [...cli, 'serve', '--json', '--port', String(port), ...given];
   const server = spawn(process.execPath, command, { cwd: at(''), stdio: ['ignore', 'pipe', 'inherit'] });
-  for await (const line of createInterface(server.stdout)) {
-    const { event, address } = JSON.parse(line) as Started;
-    if (event === 'listening') return { server, address };
-  }
-  throw new Error('the server has ended');
+  const log: string[] = [];
+  return new Promise((resolve, reject) => {
+    const lines = createInterface(server.stdout);
+    lines.on('line', (line) => {
+      const { event, address } = JSON.parse(line) as Started;
+      log.push(line);
+      if (event === 'listening') resolve({ server, address, log });
+    });
+    lines.on('close', () => reject(new Error('the server has ended')));
+  });
 }
 
 /** Returns an `enter` function that creates or joins a group on `server`, in a page with or without WebRTC. */
