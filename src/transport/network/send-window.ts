@@ -43,7 +43,7 @@ export class SendWindow {
   /** The current window: the number of bytes that may be in flight. */
   bytes: number;
   readonly #now: () => number;
-  #minBytes: number;
+  readonly #minBytes: number;
   readonly #flights: Flight[] = [];
   #sentBytes = 0;
   #confirmedBytes = 0;
@@ -62,12 +62,6 @@ export class SendWindow {
    */
   constructor(now: () => number, minBytes: number) {
     this.#now = now;
-    this.#minBytes = minBytes;
-    this.bytes = minBytes + initialBytes;
-  }
-
-  /** Changes the minimum window, once it is known how often the remote end acknowledges. */
-  setMinimum(minBytes: number): void {
     this.#minBytes = minBytes;
     this.bytes = minBytes + initialBytes;
   }
