@@ -55,8 +55,7 @@ export const reopenNote =
   'Open tabs stop with RECOVERED and continue when they open the group again; one that has newer commands reports them';
 const mergedNote = 'Its history had forked: the commands of one side were appended to the other';
 const rerunNote = 'These commands run again, and their outcomes may have changed';
-const rightsKept =
-  'Current roles, removals and invites were kept; pages built with an older Flotilla than this server cannot join the group';
+const rightsKept = 'Current roles, removals and invites were kept';
 
 /** Implements `--recover`: collects the logs of the connected browsers, recovers the group and returns a report. */
 export async function recoverGroup(deps: ServerDeps, id: string): Promise<string> {
