@@ -2,7 +2,7 @@
  * Bounds the WebRTC links of a page in one topic (N8). A host says in its hellos whether it limits its links, which it
  * does while a server relays for it. Those hosts form a ring, ordered by id, and each links only to its nearest
  * neighbours. Both ends of a link compute the same ring, so they need not negotiate, and the ring keeps the pages
- * connected if the server fails. Any other host, such as a voter or a page of an earlier release, links to all.
+ * connected if the server fails. Any other host, such as a voter, links to all.
  */
 import type { HostId } from '../../ids.ts';
 

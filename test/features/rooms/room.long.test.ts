@@ -32,13 +32,11 @@ async function stranger(
     number = 255,
     says = null,
     founding,
-    minor,
     ...listeners
   }: {
     readonly number?: number;
     readonly says?: ExclusionReason | null;
     readonly founding: FoundingWish;
-    readonly minor?: number;
     readonly tokenChanged?: (isOurs: boolean) => void;
     readonly offered?: (link: PeerLink, offer: RoomOffer | null) => void;
   },
@@ -46,10 +44,7 @@ async function stranger(
   const host = hostId(number);
   const nothing = (): undefined => undefined;
   tabs.network
-    .connector(
-      host,
-      minor,
-    )(nothing)
+    .connector(host)(nothing)
     .join(
       {
         credentials: await deriveCredentials(key.id, key.access),
@@ -353,16 +348,13 @@ describe('two groups with the same room name', () => {
     expect([joined.id, Math.floor((tabs.clock.now() - start) / 1000)]).toEqual([group.id, seconds]);
   });
 
-  test.each([
-    [6, undefined],
-    [7, true],
-  ])('are offered to wire version 1.%i with hasRival %s', async (minor, hasRival) => {
+  test('are offered with hasRival', async () => {
     const tabs = new Tabs();
     await withSlowRival(tabs);
     const offers: (RoomOffer | null)[] = [];
-    await stranger(tabs, { number: 254, minor, founding: 'ask', offered: (_, offer) => offers.push(offer) });
+    await stranger(tabs, { number: 254, founding: 'ask', offered: (_, offer) => offers.push(offer) });
     await tabs.until(() => offers.length > 0, 'the offer');
-    expect(offers.map((offer) => offer?.hasRival)).toEqual([hasRival]);
+    expect(offers.map((offer) => offer?.hasRival)).toEqual([true]);
   });
 
   test('that are both stored in one tab must be selected by id', async () => {

@@ -7,7 +7,6 @@ import { trackServerWatermark } from '../../../src/features/server-client/server
 import type { FeatureContext } from '../../../src/host/feature-context.ts';
 import { anyVersion } from '../../../src/machine/log-command.ts';
 import type { PeerLink } from '../../../src/transport/transport.ts';
-import { minorWith, wireMinor } from '../../../src/transport/wire-minors.ts';
 import { Tabs } from '../../host/tabs.ts';
 
 test("I2 attributes a server's entries only to the incarnation of its newest link", async () => {
@@ -51,7 +50,6 @@ const following = {
   leader: 'server',
   isDirect: true,
   report: { term: 3, commit: 7, applied: 6 } as object | null,
-  minor: wireMinor,
   machineVersion: anyVersion,
   match: 0,
 };
@@ -62,7 +60,7 @@ type Situation = typeof following;
 function recorded(situation: Situation): unknown[] {
   const { voters, outgoing, configuredAt, lastCommand, leader, isDirect, report, match } = situation;
   const admission = { member: 'server', machineVersion: situation.machineVersion };
-  const links = Object.assign([{ link: { minor: situation.minor }, admission }], { isOutdated: () => false });
+  const links = Object.assign([{ link: {}, admission }], { isOutdated: () => false });
   const member = {
     lastCommand,
     configuration: { voters, outgoing, version: configuredAt },
@@ -84,13 +82,10 @@ test.each<[string, Partial<Situation>, unknown[]]>([
   ['no entry without a report', { report: null }, [0, 3]],
   ['no entry after a report of an earlier term', { report: { term: 2, commit: 7, applied: 6 } }, [0, 3]],
   ['no term if only another page has named the leader', { isDirect: false }, [9, null]],
-  ['no term if the server sends before it persists', { minor: minorWith.persistsFirst - 1 }, [9, null]],
-  ['nothing if the server starts incarnations at its commit index', { minor: minorWith.slowHeartbeats - 1 }, []],
   ['nothing if the peer is a page', { machineVersion: 1 }, []],
   ['what the server has acknowledged to a leading page', { leader: 'page', match: 8 }, [8]],
   ['no acknowledged entry that is uncommitted', { leader: 'page', match: 12 }, [9]],
   ['nothing before an acknowledgement', { leader: 'page' }, []],
-  ['no acknowledgement of an older server', { leader: 'page', match: 8, minor: minorWith.persistsFirst - 1 }, []],
 ])("I2 I9 a server's watermark covers %s", (_, change, expected) => {
   expect(recorded({ ...following, ...change })).toEqual(expected);
 });

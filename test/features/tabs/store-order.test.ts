@@ -4,8 +4,6 @@ import { type WaitingTab, yieldsStore } from '../../../src/features/tabs/store-o
 
 const works = (version: number) => ({ version, hasHalted: false });
 const halted = (version: number) => ({ version, hasHalted: true });
-const released = { announcesHalts: false };
-const returned = { lastYield: 'earlier-replica' } as const;
 
 test.each([
   [works(1), works(2), true],
@@ -14,12 +12,8 @@ test.each([
   [works(1), halted(2), false],
   [halted(2), works(1), true],
   [halted(1), halted(2), false],
-  [works(1), { ...works(2027), ...returned }, true],
-  [works(1), { ...works(2), ...released }, true],
-  [works(1), { ...works(2), ...released, ...returned }, false],
-  [halted(1), { ...works(2), ...released, ...returned }, true],
-  [halted(1), { ...works(2), lastYield: 'this-replica' as const }, false],
+  [halted(1), { ...works(2), wasYieldedTo: true }, false],
 ])('C27 the primary %j yields to %j: %s', (primary, tab, expected) => {
-  const waiting: WaitingTab = { announcesHalts: true, lastYield: 'none', ...tab };
+  const waiting: WaitingTab = { wasYieldedTo: false, ...tab };
   expect(yieldsStore(primary, waiting)).toBe(expected);
 });
