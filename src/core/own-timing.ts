@@ -4,7 +4,7 @@
  * only a replica's own election timeout and heartbeat interval.
  *
  * A leader whose heartbeats are less frequent than the baseline extends its followers' timeouts, by reporting a longer
- * round-trip time (E21). That needs no field of its own, so it also works with followers of earlier releases.
+ * round-trip time (E21). That needs no field of its own.
  */
 import type { RaftOptions } from './options.ts';
 import type { RaftState } from './raft-state.ts';

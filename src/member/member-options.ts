@@ -78,6 +78,18 @@ export interface MemberOptions {
   readonly restAfterTicks?: number | undefined;
   /** Whether the time of a backend's group follows this server's clock even without `due` (C16). @internal */
   readonly serverTime?: boolean | undefined;
+  /**
+   * Whether members send each other readings of the group time (C15, C18). Only the visualizer turns this off, because
+   * its saved runs have no such messages. Default: true.
+   * @internal
+   */
+  readonly sharesTime?: boolean | undefined;
+  /**
+   * Whether reports, digests and writes of the commit index wait for a period (N6). Only the visualizer turns this off,
+   * because its saved runs have them after every change. Default: true.
+   * @internal
+   */
+  readonly pacesReports?: boolean | undefined;
 }
 
 export const defaultVoterPolicy: VoterPolicy = {

@@ -12,9 +12,7 @@ export type Pace =
   | 'visible-rest'
   /** All pages are hidden, so a slow failover is acceptable. */
   | 'hidden-rest'
-  /** A server leads, and the other of two voters could not take over anyway (W1). */
-  | 'server-rest'
-  /** E22. Supersedes `server-rest`, which remains for groups with tabs of earlier releases. */
+  /** A server leads, and no other voter could take over anyway (E22). */
   | 'slow-heartbeats'
   /** A server's member that has long been idle. A server has many, so they wake up half as often. */
   | 'dormant';
@@ -28,7 +26,6 @@ export interface PaceFacts {
   readonly isSlowLeader: boolean;
   /** Whether this member may send slow heartbeats, or receives them. */
   readonly hasSlowHeartbeats: boolean;
-  readonly isPairLedByServer: boolean;
   readonly areAllHidden: boolean;
   /** See `RestTimer.isUnusedLeader`. */
   readonly isUnusedLeader: boolean;
@@ -44,7 +41,6 @@ export function paceOf(facts: PaceFacts): Pace {
   if (facts.inactiveTimeouts <= timeoutsUntilIdle || facts.hasWork) return 'busy';
   if (facts.isSlowLeader && facts.inactiveTimeouts > timeoutsUntilDormant) return 'dormant';
   if (facts.hasSlowHeartbeats) return 'slow-heartbeats';
-  if (facts.isPairLedByServer) return 'server-rest';
   if (facts.areAllHidden) return 'hidden-rest';
   return facts.isUnusedLeader && facts.hasConsentToRest ? 'visible-rest' : 'idle';
 }

@@ -164,6 +164,6 @@ export class TickPacer {
     const { raft, electionTicks } = this.#deps;
     const pace = paceOf(this.#conditions);
     if (pace === 'visible-rest') raft.rest(true, Math.ceil(visibleRoundTrip * electionTicks));
-    else raft.rest(pace === 'hidden-rest' || pace === 'server-rest');
+    else raft.rest(pace === 'hidden-rest');
   }
 }

@@ -180,10 +180,7 @@ export interface MemberReport extends PageFacts {
    * for the default policy, and in reports of log-only members.
    */
   readonly voterPolicy?: VoterPolicy | null | undefined;
-  /**
-   * True if the member is connected to a replica that does not support slow heartbeats (E22), and may be its sync
-   * source. `voterPolicy` is then never absent, because this flag follows it in the frame.
-   */
+  /** Only 1.0.0-rc.2 sends it, and nothing reads it. It keeps its position in the frame. */
   readonly hasOlderPeers?: true | undefined;
 }
 

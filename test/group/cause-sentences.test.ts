@@ -93,10 +93,7 @@ const table: { readonly [Of in Kind]: readonly Row<Of>[] } = {
   ],
   electing: [[{}, 'nothing']],
   'too-few-copies': [[{ required: 2, available: 1 }, 'nothing', 'another device']],
-  'due-waiting': [
-    [{ reason: 'earlier-release' }, 'nothing', 'updated'],
-    [{ reason: 'needs-owner' }, 'nothing', 'an owner'],
-  ],
+  'due-waiting': [[{ reason: 'needs-owner' }, 'nothing', 'an owner']],
   'due-backlog': [[{}, 'nothing']],
   'clock-behind': [[{ until: 1 }, 'server']],
   stalled: keysOf(stalls).map((reason) => [{ reason }, stalls[reason]]),

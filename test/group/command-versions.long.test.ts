@@ -1,6 +1,5 @@
 /** Commands that cross an upgrade: a reducer only receives commands of its own version. */
 import { describe, expect, test } from 'vitest';
-import type { NodeId } from '../../src/core/types.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
 import { Groups } from './groups.ts';
@@ -232,7 +231,7 @@ describe('with access control', () => {
   });
 });
 
-describe('with members of an earlier release', () => {
+describe('with old proposers that a host of 1.0.0-rc.2 relays', () => {
   /** Strips `checkedAt` from the proposals of `c`, because earlier releases do not send it. */
   const withoutCheckedAt = (message: MemberMessage): boolean =>
     message.kind === 'Propose' && message.from === 'c' && !Reflect.deleteProperty(message, 'checkedAt');
@@ -242,13 +241,5 @@ describe('with members of an earlier release', () => {
     groups.refuses = withoutCheckedAt;
     await groups.value((await upgradeUnnoticed(groups, [1])).outcomes);
     expect(await entriesOf(groups, 'b')).toEqual(['1:0']);
-  });
-
-  test('a leader of an earlier release does not receive the upgrade proposal', async () => {
-    const groups = await deployed({ a: first, b: second, c: second });
-    groups.member('b').peerConnected('a' as NodeId, 1, 3);
-    const sent = groups.sent.length;
-    await groups.value(groups.group('b').upgrade());
-    expect(groups.sent.slice(sent).filter(({ kind, to }) => kind === 'Propose' && to === 'a')).toEqual([]);
   });
 });

@@ -80,15 +80,3 @@ test('the job leaves a tab that an upgrade halts', async () => {
   await tabs.outcome(leader.upgrade());
   await runsIn('new');
 });
-
-test('a tab of an earlier wire version counts as having a job', async () => {
-  const tabs = new Tabs();
-  const leader = await tabs.opened(tabs.open(0).create(list, signalingUrl));
-  const host = tabs.open(1, { connector: tabs.network.connector(hostId(1), 6) });
-  const old = await tabs.outcome(host.join(list, leader.invite));
-  await tabs.pass(2000);
-  const { add, runsIn } = track(tabs);
-  add('leader', leader);
-  add('old', old);
-  await runsIn('old');
-});

@@ -155,10 +155,7 @@ test.each([
   expect(afterCrash().termLedBy(server)).toBe(term);
 });
 
-test.each([
-  ['trusts the applied index of a current release', 8, 1020],
-  ['trusts only the persisted commit index of a release before 0.5', 7, 1010],
-])('I2 a watermark %s', async (_, minor, expected) => {
+test('I2 a watermark trusts the applied index', async () => {
   const tabs = new Tabs();
   const { hosts, groups } = await tabs.gather(2);
   const context = hosts[1]?.internals().groups.get(groups[1]?.id ?? expect.fail()) ?? expect.fail();
@@ -167,8 +164,7 @@ test.each([
   const from = admission.member;
   await tabs.until(() => member.components.peers.reportOf(from) !== null, 'a report');
   const last = member.components.peers.reportOf(from) ?? expect.fail();
-  Object.defineProperty(link, 'minor', { value: minor });
   const indexes = { savedCommit: 1010, commit: 1020, applied: 1020 };
   connections.dispatch(link, { ...last, ...indexes, kind: 'Report', from, to: member.id, wallTime: 0 });
-  expect(lastSeen.watermarkOf(from)?.commit).toBe(expected);
+  expect(lastSeen.watermarkOf(from)?.commit).toBe(1020);
 });

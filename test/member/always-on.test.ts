@@ -135,7 +135,6 @@ function peersOf(
   id: NodeId,
   machineVersion: number,
   voterPolicy: VoterPolicy | null,
-  withoutAccessControl: number = anyVersion,
   raft: Raft = new Raft({ id: server, persistent: emptyState([server, page]), random: seededRandom(1) }),
 ): PeerReports {
   return new PeerReports({
@@ -143,7 +142,7 @@ function peersOf(
     raft,
     machine: { version: 1 },
     machineVersion,
-    newestWithoutAccessControl: withoutAccessControl,
+    pacesReports: true,
     clock: new VirtualClock(),
     votersToSpare: () => null,
     page: () => visiblePage,
@@ -152,24 +151,16 @@ function peersOf(
   });
 }
 
-test('P15 a log-only voter without access-control support blocks the upgrade that enables access control', () => {
-  const ofPage = peersOf(page, 2, defaultVoterPolicy, 1);
-  ofPage.connected(server, anyVersion, 2);
-  expect(ofPage.versionLimit.majorityVersion).toBe(1);
-  ofPage.connected(server, anyVersion);
-  expect(ofPage.versionLimit.majorityVersion).toBe(2);
-});
-
 test('W6 a server ignores the version of the other voter only if that is offline and the server may lead alone', () => {
   const self = 'host.server' as NodeId;
   const raft = new Raft({ id: self, persistent: emptyState([self, page]), random: seededRandom(1) });
   const electsItself = vi.spyOn(raft, 'electsItself', 'get').mockReturnValue(false);
-  const ofServer = peersOf(self, anyVersion, null, anyVersion, raft);
+  const ofServer = peersOf(self, anyVersion, null, raft);
   ofServer.connected('host.backend' as NodeId, 2);
   expect(ofServer.versionLimit.majorityVersion).toBe(0);
   electsItself.mockReturnValue(true);
   expect(ofServer.versionLimit.majorityVersion).toBe(2);
-  expect(peersOf(self, 2, null, anyVersion, raft).versionLimit.majorityVersion).toBe(0);
+  expect(peersOf(self, 2, null, raft).versionLimit.majorityVersion).toBe(0);
   ofServer.connected(page, 1);
   expect(ofServer.versionLimit.majorityVersion).toBe(1);
 });
@@ -188,28 +179,6 @@ test.each([
   expect(ofServer.voterPolicy).toEqual(voterPolicy);
   ofServer.disconnected(page, true);
   expect(ofServer.voterPolicy).toEqual(voterPolicy);
-});
-
-test('E21 a log-only leader sends one heartbeat a second to an idle page of an earlier release, and the normal rate after a command', () => {
-  const group = groupOf(['a', 'm'], ['m']);
-  lead(group, 'm');
-  group.member('m').peerConnected('a' as NodeId, 1, 3);
-  group.clock.pass(10_000);
-  const beats = (): number => {
-    group.sent.length = 0;
-    group.clock.pass(1000);
-    return group.sent.filter(({ kind }) => kind === 'Heartbeat').length;
-  };
-  expect(beats()).toBe(1);
-  const { term } = group.member('m').status();
-  proposeAll(group, 'a', 1);
-  expect(beats()).toBeGreaterThanOrEqual(4);
-  group.clock.pass(60_000);
-  expect(beats()).toBe(1);
-  expect(group.member('a').status()).toMatchObject({ term, leader: 'm' });
-  group.isolate('m');
-  group.propose('a', { add: 'unheard' });
-  group.clock.until(() => group.member('a').status().leader === null, 'the page to miss the server', 2500);
 });
 
 test('a log-only leader keeps the normal heartbeat rate when two pages are voters', () => {

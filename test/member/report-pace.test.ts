@@ -48,15 +48,6 @@ describe('N6 reports', () => {
     expect([lag('d', follower), lag(follower, 'd')]).toEqual([0, 0]);
   });
 
-  test('to a page of an earlier release follow each command', () => {
-    const { world, follower, write, lag } = steady();
-    world.member('d').peerConnected(follower as NodeId, 1, 7);
-    for (let i = 0; i < 8; i++) {
-      write(150);
-      expect(lag('d', follower)).toBe(0);
-    }
-  });
-
   test('wait for the period under slow heartbeats, even those to the leader', () => {
     const { world, leader, follower } = steady();
     const { configuration, contact } = world.member(follower).components.raft;
@@ -177,10 +168,9 @@ describe('D18 the commit index', () => {
     expect(member.stopped).toMatchObject({ code: 'STORAGE_FAILED' });
   });
 
-  test.each(['a hidden page', 'a peer of an earlier release'])('does not wait for %s', (reason) => {
+  test('does not wait in a hidden page', () => {
     const { world, follower, write, unsaved } = steady();
-    if (reason === 'a hidden page') world.hidden.add(follower);
-    else world.member(follower).peerConnected('d' as NodeId, 1, 7);
+    world.hidden.add(follower);
     write(400);
     expect(unsaved(follower)).toBe(0);
   });

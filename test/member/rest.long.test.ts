@@ -189,11 +189,10 @@ describe('E25 a visible group', () => {
     expect(beats()).toBe(5);
   });
 
-  test.each(['its own timing', 'an earlier release'])('does not rest while a voter has %s', (reason) => {
+  test('does not rest while a voter has its own timing', () => {
     const { world, leader, follower, beats } = start();
     const from = follower as NodeId;
-    if (reason === 'an earlier release') world.member(leader).peerConnected(from, 1, 7);
-    else world.member(leader).receive({ kind: 'OwnTiming', from, to: leader as NodeId });
+    world.member(leader).receive({ kind: 'OwnTiming', from, to: leader as NodeId });
     world.clock.pass(70_000);
     expect(beats()).toBe(5);
   });
@@ -206,22 +205,13 @@ describe('E25 a visible group', () => {
     expect(beats()).toBe(5);
   });
 
-  test('rests although a learner has an earlier release', () => {
+  test('rests although a learner has its own timing', () => {
     const { world, leader, beats } = start();
     world.join('d');
     world.member(leader).admit('d' as NodeId, 'learner');
-    world.member(leader).peerConnected('d' as NodeId, 1, 7);
+    world.member(leader).receive({ kind: 'OwnTiming', from: 'd' as NodeId, to: leader as NodeId });
     world.clock.pass(70_000);
     expect(beats()).toBe(1);
-  });
-
-  test('does not tell a leader of an earlier release about its own timing', () => {
-    const { world, leader, follower } = start({ raft: { ...timing, timing } });
-    world.replaceLink(follower, leader);
-    world.member(follower).peerConnected(leader as NodeId, 1, 7);
-    world.sent.length = 0;
-    world.clock.pass(2000);
-    expect(world.sent.filter(({ kind, from }) => kind === 'OwnTiming' && from === follower)).toEqual([]);
   });
 
   test('wakes before a scheduled command is due', () => {

@@ -257,20 +257,3 @@ describe('E22 failures during slow heartbeats', () => {
     expect(pages.map((name) => group.member(name).halted?.code)).toEqual([undefined, undefined, 'DIVERGED']);
   });
 });
-
-describe('E22 tabs of earlier releases, which time out between slow heartbeats', () => {
-  const isSlow = (message: MemberMessage): boolean => message.kind === 'Heartbeat' && message.slowPeriod !== undefined;
-
-  test.each([server, 'b'])('keep the normal intervals while they are connected to %s', (name) => {
-    const group = hosted();
-    group.member(name).peerConnected('old' as NodeId, 1, 3);
-    group.clock.pass(400);
-    expect(sentDuring(group, () => writeInTurn(group, 10, 500)).filter(isSlow)).toEqual([]);
-    expect(heartbeatsTo(group, 'a', 1000)).toBe(5);
-    group.clock.pass(10_000);
-    expect(heartbeatsTo(group, 'a', 4000)).toBe(4);
-    group.member(name).peerDisconnected('old' as NodeId, true);
-    group.clock.pass(10_000);
-    expect(heartbeatsTo(group, 'a', 4000)).toBe(1);
-  });
-});

@@ -173,16 +173,6 @@ describe('R25 a large command on a slow link', () => {
     expect(bytesSent(world, slow, leader)).toBeLessThan(2.05 * size);
     expectEverywhere(world, size);
   });
-
-  test('is resent to a leader of an earlier release, which answers no probe, and comes back complete', () => {
-    const { world, leader, slow } = group();
-    world.member(slow).peerConnected(leader as NodeId, 1, 3);
-    world.member(leader).peerConnected(slow as NodeId, 1, 3);
-    let lost = 0;
-    world.loses = (message) => message.kind === 'Propose' && (!isLargePropose(message) || lost++ === 0);
-    commit(world, world.propose(slow, command(20_000)));
-    expect(bytesSent(world, leader, slow)).toBeGreaterThan(20_000);
-  });
 });
 
 describe('R26 an entry whose payload is omitted', () => {

@@ -7,8 +7,6 @@ import { seededRandom } from '../../src/core/random.ts';
 export interface OfferPlan {
   /** The chance that a member asks, drawn again whenever it starts. */
   readonly askingPercent: number;
-  /** The chance that a member starts with a release that neither makes offers nor gets any. */
-  readonly olderPercent: number;
   /** Whether the first member has the core options of a server, which counts a learner as its second copy (W9). */
   readonly hasServer: boolean;
 }
@@ -16,12 +14,11 @@ export interface OfferPlan {
 /** What one instance of a member runs, and what it declares to its peers. */
 export interface OfferChoices {
   readonly asksForOffers: boolean;
-  readonly isOlder: boolean;
   readonly isServer: boolean;
   readonly isGuest: boolean;
 }
 
-export const noOffers: OfferChoices = { asksForOffers: false, isOlder: false, isServer: false, isGuest: false };
+export const noOffers: OfferChoices = { asksForOffers: false, isServer: false, isGuest: false };
 
 /** A separate stream, so that a run in which nobody asks is the same as that of a plan without offers. */
 const offerStream = 51;
@@ -31,7 +28,7 @@ export function drawOffers(seed: number): OfferPlan | undefined {
   const random = seededRandom(seed, offerStream);
   const askingPercent = [0, 40, 70, 100][random.below(4)] ?? 0;
   if (askingPercent === 0) return undefined;
-  return { askingPercent, olderPercent: askingPercent === 40 ? 20 : 0, hasServer: random.below(2) === 0 };
+  return { askingPercent, hasServer: random.below(2) === 0 };
 }
 
 /** Draws the choices of each member instance in a run. */
@@ -50,11 +47,10 @@ export class OfferChooser {
 
   /** @param founder the member's position among the initial members; -1 if it joined later */
   next(founder: number): OfferChoices {
-    const { askingPercent, olderPercent, hasServer } = this.#plan;
+    const { askingPercent, hasServer } = this.#plan;
     const random = seededRandom(this.#seed, offerStream, ++this.#starts);
     return {
       asksForOffers: random.below(100) < askingPercent,
-      isOlder: random.below(100) < olderPercent,
       isServer: hasServer && founder === 0,
       isGuest: this.#allowsGuests && founder === -1 && random.below(4) === 0,
     };

@@ -114,7 +114,7 @@ export class PeopleNotices implements Part {
     const { cause, quorum } = group.status();
     const blocksUpgrade =
       Boolean(group.versions.pendingUpgrade?.owners) && options.upgrade !== false && host.isOwnSite();
-    const blocksSchedule = cause?.kind === 'due-waiting' && cause.reason === 'needs-owner';
+    const blocksSchedule = cause?.kind === 'due-waiting';
     if (!mayTakeOver || !quorum.reached || !(blocksUpgrade || blocksSchedule)) return [];
     const explain = (error: unknown): string =>
       error instanceof RaftError && error.code === 'NOT_ALLOWED' ? texts.takeOverUnconfirmed : texts.error(error);

@@ -1,8 +1,7 @@
 /** What a leader lets into the log of a group with releases. */
 import { expect, test } from 'vitest';
-import type { NodeId } from '../../../src/core/types.ts';
 import { founding } from '../../../src/machine/access-control-start.ts';
-import { anyVersion, encodePayload } from '../../../src/machine/log-command.ts';
+import { encodePayload } from '../../../src/machine/log-command.ts';
 import { World } from '../../member/world.ts';
 import { type ListMachine, plain, release } from './lists.ts';
 
@@ -27,14 +26,4 @@ test.each([
   const checkedAt = isCaughtUp ? member.appliedIndex : before;
   const batch = { session: founding, sequence: 1, known: 0, payloads, checkedAt };
   expect(member.components.forwarding.appender.append(batch, member.id, member.id)).toBe(refusal);
-});
-
-test('P15 a log-only voter without access control starts no group with a number that no release has', () => {
-  const limitOf = (machine: ListMachine): number => {
-    const member = new World(machine, ['a', 'b']).member('a');
-    member.peerConnected('b' as NodeId, anyVersion, 2);
-    return member.components.peers.versionLimit.current;
-  };
-  expect(limitOf(release('a', 1001, [], { may: 'editor' }))).toBe(0);
-  expect(limitOf(release('a', 1002, [release('1', 1001)], { may: 'editor' }))).toBe(1001);
 });

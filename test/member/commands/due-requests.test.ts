@@ -1,6 +1,5 @@
 /** When members ask for due entries, in virtual time. */
 import { expect, test } from 'vitest';
-import type { NodeId } from '../../../src/core/types.ts';
 import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
 import { type TimerCommand, type Timers, timers } from '../../machine/timers.ts';
 import { World } from '../world.ts';
@@ -117,16 +116,4 @@ test('C11 every member reports a rejected command, and the log stops growing', (
   group.run({ id: 'rejected' });
   group.clock.pass(1);
   expect(group.member('b').status()).not.toHaveProperty('dueError');
-});
-
-test('C12 the switch waits while a released server is connected, even as a follower', () => {
-  const group = new Group();
-  const server = 'server' as NodeId;
-  for (const { member } of group.processes.values()) member.peerConnected(server, statelessMachine.version, 6);
-  group.run({ id: 'x', inMs: 100 });
-  group.clock.pass(1000);
-  expect([group.log, group.member('b').due.obstacle]).toEqual([[], 'earlier-release']);
-  group.member('b').peerDisconnected(server);
-  group.clock.pass(200);
-  expect(group.log).toEqual(['x rang']);
 });

@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest';
 import { DurableCopies, type DurableCopiesInit } from '../../../src/member/commands/durable-copies.ts';
 import type { Copies } from '../../../src/transport/messages.ts';
-import { type Capability, minorWith, supports } from '../../../src/transport/wire-minors.ts';
 import { ledBy, node } from '../../core/cluster.ts';
 
 const leader = node('a.1');
@@ -15,8 +14,7 @@ function start(id = leader, second = follower) {
   const { raft } = cluster.member(id);
   const other = id === leader ? second : leader;
   const world = {
-    link: {} as object | undefined,
-    minor: minorWith.accessControl as number,
+    link: {} as object | null | undefined,
     report: { isInMemory: false } as object | undefined,
     ownReport: { isInMemory: false },
     isLinkFull: false,
@@ -29,7 +27,6 @@ function start(id = leader, second = follower) {
   const peers = {
     linked: [other],
     linkTo: (to: string) => (to === other ? world.link : undefined),
-    supports: (_id: unknown, capability: Capability) => supports(world, capability),
     reportOf: () => world.report,
     get ownReport() {
       return world.ownReport;
@@ -53,9 +50,14 @@ test.each([
   ['the leader is in memory', { ownReport: { isInMemory: true } }],
   ['the follower is in memory', { report: { isInMemory: true } }],
   ['the follower has not reported its storage', { report: undefined }],
-  ['the follower runs the first release', { minor: minorWith.accessControl - 1 }],
 ])('D15 a pair has only one disk if %s', (_, change) => {
   expect(start().update(change)).toMatchObject([{ index: 0, available: 1 }]);
+});
+
+test('D15 the disk of an offline follower does not count', () => {
+  const { copies, update } = start();
+  update({ link: null });
+  expect(copies.available).toBe(1);
 });
 
 test('D15 two members of one host have one disk', () => {

@@ -74,7 +74,7 @@ test('a leader refuses commands as busy if more than 65,536 would be uncommitted
     proposals: newProposals<null>({ below: () => 0 }, clock, defaultProposalLimits),
     versions: { prepare: ({ payloads }) => payloads, tick: () => undefined },
     due: { send: () => true },
-    peers: { machineVersionOf: () => 1, linkTo: () => null, supports: () => false },
+    peers: { machineVersionOf: () => 1, linkTo: () => null },
     isVersionKnown: () => true,
     maxCommandBytes: 1000,
     signing: unsignedCommands,

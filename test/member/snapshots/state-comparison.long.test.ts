@@ -208,7 +208,7 @@ describe('C7 after a reload with the right code', () => {
   });
 });
 
-test('C7 missing digests, as with members of earlier releases, are not treated as divergence', () => {
+test('C7 missing digests are not treated as divergence', () => {
   const group = founded();
   group.elect();
   const [name = ''] = group.followers();

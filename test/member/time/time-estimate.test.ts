@@ -1,4 +1,4 @@
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../src/core/types.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { World } from '../world.ts';
@@ -105,17 +105,6 @@ test('C15 a member repeats its request for a reading only every two seconds', ()
   world.sent.length = 0;
   world.clock.pass(4000);
   expect(world.sent.filter(({ kind, from }) => kind === 'GroupTime' && from === follower)).toHaveLength(2);
-});
-
-test('C15 sends neither a reading nor a request to an earlier release, and estimates from the log', () => {
-  const world: Times = new World(machine);
-  for (const { member } of world.processes.values()) {
-    vi.spyOn(member.components.peers, 'supports').mockImplementation((_peer, capability) => capability !== 'groupTime');
-  }
-  commit(world, world.elect());
-  world.clock.pass(1000);
-  expectEstimate(world, world.followers()[0] ?? '');
-  expect(world.sent.filter(({ kind }) => kind === 'GroupTime')).toEqual([]);
 });
 
 describe("C16 on a server's clock", () => {

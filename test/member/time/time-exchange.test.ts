@@ -106,14 +106,6 @@ test('C18 ignores the measurement of a member that access control does not allow
   expect(world.commit(leader) - first).toBeLessThan(1000);
 });
 
-test('C18 sends no measurement to an earlier release', () => {
-  const { world, follower, other } = start();
-  const { peers } = world.member(follower).components;
-  vi.spyOn(peers, 'supports').mockImplementation((_peer, capability) => capability !== 'measuredTime');
-  world.deliverMeasurement(world.measurement(other, follower));
-  expect(world.takeMeasurements()).toEqual([]);
-});
-
 describe('C18 a measurement does not count for a later command with the same group time', () => {
   test.each([
     ['appended', 1],

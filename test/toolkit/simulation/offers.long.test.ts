@@ -13,7 +13,7 @@ import { firstSeeds } from '../../pinned-seeds.ts';
 import { loggedRun } from '../trace/logged-run.ts';
 import { reportOn } from '../trace/read-traces.ts';
 
-const offers: OfferPlan = { askingPercent: 100, olderPercent: 0, hasServer: false };
+const offers: OfferPlan = { askingPercent: 100, hasServer: false };
 const short: PlanOptions = { members: 3, faults: [], chaosMs: 3_000, clients: 2 };
 
 test('seeds differ in whether nobody, some or all ask', () => {
@@ -25,11 +25,6 @@ test('R28 a run in which nobody asks has the events of a run without offers', ()
   const { hash } = runPlan(drawPlan(1, short));
   expect(runPlan(drawPlan(1, { ...short, offers: { ...offers, askingPercent: 0 } })).hash).toBe(hash);
   expect(runPlan(drawPlan(1, { ...short, offers })).hash).not.toBe(hash);
-});
-
-test('R28 members of an older release commit nothing early', () => {
-  const report = runPlan(drawPlan(1, { ...short, offers: { ...offers, olderPercent: 100 } }));
-  expect(report).toMatchObject({ violation: null, earlyCommits: { 'early-commit': 0 } });
 });
 
 test.each([1, 2, 3])('D15 R28 an early commit is acknowledged only on enough disks (seed %i)', (seed) => {

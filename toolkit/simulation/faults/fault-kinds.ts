@@ -210,6 +210,6 @@ export const faultsElsewhere: readonly (readonly [string, string])[] = [
     'not simulated: it violates the storage contract, so stores report their durability level instead',
   ],
   ['a bit flip in an entry', "detected by checksums in the stores' own tests, and modelled here as `corrupt-store`"],
-  ['mixed library versions', 'not simulated: `test/released` runs earlier releases next to the current code'],
+  ['mixed library versions', 'not simulated: `test/released` runs the previous release next to the current code'],
   ['a restart with a changed configuration file', 'not applicable: the configuration is in the log'],
 ];

@@ -7,9 +7,9 @@ import { Raft } from '../../../src/core/raft.ts';
 import type { PlanOptions } from '../plan-options.ts';
 import type { Mutant } from './mutant.ts';
 
-const allAsk: PlanOptions = { offers: { askingPercent: 100, olderPercent: 0, hasServer: false } };
+const allAsk: PlanOptions = { offers: { askingPercent: 100, hasServer: false } };
 const amongThree: PlanOptions = { ...allAsk, members: 3 };
-const withServer: PlanOptions = { offers: { askingPercent: 100, olderPercent: 0, hasServer: true } };
+const withServer: PlanOptions = { offers: { askingPercent: 100, hasServer: true } };
 
 type Row = readonly [name: string, breaks: string, bug: string, offerRules: Partial<OfferRules>, showsIn: PlanOptions];
 
