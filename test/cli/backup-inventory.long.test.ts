@@ -128,24 +128,17 @@ test('a group that both the Worker and the folder have lost stays missing until 
   expect(await site.backUp()).toMatchObject(complete);
 });
 
-test.each(['today', '0.8.0'])(
-  'a group that has outgrown a Worker of %s is outdated until it is hosted',
-  async (release) => {
-    const site = await backedUp();
-    const [id] = site.ids;
-    const { index } = site.core.deps;
-    if (release === '0.8.0') {
-      site.intercept = async ({ url }, answer) =>
-        url.endsWith('/backup') ? new Response((await answer.text()).replaceAll(/,"isHandedOver":\w+/g, '')) : answer;
-    }
-    await index.update(id, { handedOverBytes: 2e9 });
-    expect([await site.backUp(), await site.restore()]).toMatchObject([lacking(id), lacking(id)]);
-    await index.update(id, { handedOverBytes: undefined, restore: 'imported' });
-    expect(await site.backUp()).toMatchObject(lacking(id));
-    await index.update(id, { restore: undefined });
-    expect([await site.backUp(), await site.restore()]).toMatchObject([complete, complete]);
-  },
-);
+test('a group that has outgrown its Worker is outdated until it is hosted', async () => {
+  const site = await backedUp();
+  const [id] = site.ids;
+  const { index } = site.core.deps;
+  await index.update(id, { handedOverBytes: 2e9 });
+  expect([await site.backUp(), await site.restore()]).toMatchObject([lacking(id), lacking(id)]);
+  await index.update(id, { handedOverBytes: undefined, restore: 'imported' });
+  expect(await site.backUp()).toMatchObject(lacking(id));
+  await index.update(id, { restore: undefined });
+  expect([await site.backUp(), await site.restore()]).toMatchObject([complete, complete]);
+});
 
 async function outgrowWorker({ core }: BackupSite, id: GroupId): Promise<void> {
   await core.deps.index.update(id, { handedOverBytes: 2e9 });

@@ -1,4 +1,5 @@
 /** The signaling sockets of one namespace on a simulated server that hibernates, as a Durable Object keeps them. */
+import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
 import type { PageAuthorization } from '../../src/server/hosting/connections/page-connections.ts';
 import { Hibernation, type PageSockets } from '../../src/server/namespaces/hibernation/hibernation.ts';
@@ -15,7 +16,7 @@ export interface HibernatingSocketsInit {
   readonly afterMs: number;
   readonly report: Report;
   /** Starts a signaling connection. */
-  readonly connect: (server: NamespaceServer, socket: SimSocket, authorization: PageAuthorization | undefined) => void;
+  readonly connect: (server: NamespaceServer, socket: SimSocket, authorization: PageAuthorization) => void;
 }
 
 export class HibernatingSockets implements PageSockets<SimSocket> {
@@ -85,10 +86,10 @@ export class HibernatingSockets implements PageSockets<SimSocket> {
   }
 
   resume(socket: SimSocket, server: NamespaceServer): void {
-    this.#connect(socket, server, this.#authorizations.get(socket));
+    this.#connect(socket, server, this.#authorizations.get(socket) ?? assert.fail('the socket was never accepted'));
   }
 
-  #connect(socket: SimSocket, server: NamespaceServer, authorization: PageAuthorization | undefined): void {
+  #connect(socket: SimSocket, server: NamespaceServer, authorization: PageAuthorization): void {
     const view = new SocketView(socket);
     this.#sockets.set(socket, view);
     this.#init.connect(server, view as unknown as SimSocket, authorization);

@@ -160,7 +160,7 @@ export class SimRouter implements SocketAdapter {
     sockets.hibernation.opened(server);
   }
 
-  #connect(server: NamespaceServer, socket: SimSocket, authorization: PageAuthorization | undefined): void {
+  #connect(server: NamespaceServer, socket: SimSocket, authorization: PageAuthorization): void {
     const topics = server.core.deps.connections.topicsFor(authorization);
     const { namespaces } = this.#init;
     const own = new SocketHold(() => socket.terminate());
@@ -169,7 +169,7 @@ export class SimRouter implements SocketAdapter {
     hold(server, socket, own);
     this.#connections.add(connection);
     const links = this.#init.accounts?.links;
-    links?.connected(connection.name, authorization?.account ?? null);
+    links?.connected(connection.name, authorization.account);
     const { name: firstName } = connection;
     socket.on('message', () => {
       links?.renamed(firstName, connection.name);

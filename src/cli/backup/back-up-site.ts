@@ -58,7 +58,7 @@ export async function backUpSite(
     return folder.writeSite(worker.origin, site, { sequence: ++sequence, writtenAt: Date.now(), isFinal, ...content });
   };
 
-  await run.plan(await worker.handedOverGroups(site));
+  await run.plan(new Set(site.groups.filter(({ isHandedOver }) => isHandedOver).map(({ id }) => id)));
   await writeInventory(false);
   await folder.removePartialStores();
   const deleted = await folder.deletedGroups();

@@ -64,17 +64,6 @@ export class WorkerClient {
     return site;
   }
 
-  /** Returns the groups that continue in their browsers, because they have outgrown the size limit. */
-  async handedOverGroups({ groups }: Site): Promise<ReadonlySet<GroupId>> {
-    if (groups.every(({ isHandedOver }) => isHandedOver !== undefined)) {
-      return new Set(groups.filter(({ isHandedOver }) => isHandedOver).map(({ id }) => id));
-    }
-    // A Worker of release 0.8.0 says so only in its list of sizes, which costs more rows.
-    const { body } = await this.#send('GET', '/../groups?sizes');
-    const sizes = JSON.parse(await body.text()) as readonly { id: GroupId; isTooLarge?: boolean }[];
-    return new Set(sizes.filter(({ isTooLarge }) => isTooLarge).map(({ id }) => id));
-  }
-
   /** Resolves to null if the Worker has no store of the group. */
   async download(group: GroupId): Promise<GroupFiles | null> {
     const { status, body } = await this.#send('GET', `/${group}`);

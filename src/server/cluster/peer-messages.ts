@@ -18,8 +18,7 @@ import type { Attempt } from '../namespaces/attempt.ts';
 export interface SignalingRequest {
   /** The page's IP address. */
   readonly address: string;
-  /** Absent if the sender runs an earlier release. */
-  readonly authorization?: PageAuthorization;
+  readonly authorization: PageAuthorization;
 }
 
 /** A WebSocket that is forwarded to the owner of a namespace. */

@@ -106,7 +106,7 @@ export class ObjectSockets implements PageSockets<WebSocket> {
     const page = suspendedPage(socket);
     setSuspended(socket, null);
     if (page === null) return;
-    const authorization = page.authorization && { ...page.authorization, isResumed: true };
+    const authorization = { ...page.authorization, isResumed: true };
     this.#connectPage(server, socket, { ...page, authorization });
   }
 

@@ -8,7 +8,7 @@ export interface PageAttachment {
   readonly url: string | null;
   /** The page's IP address or IPv6 network. */
   readonly network: string;
-  readonly authorization?: PageAuthorization | undefined;
+  readonly authorization: PageAuthorization;
 }
 
 interface HibernatableSocket extends WebSocket {

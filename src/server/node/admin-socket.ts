@@ -3,8 +3,8 @@
  * permissions protect the socket: it is accessible only to the server's user. On Windows it is a named pipe, to which
  * only that user and administrators can write.
  *
- * A connection carries one request, as a line of JSON, and one response. Up to 0.9.0, a command ended its request only
- * by closing its half of the connection, and a server waited for that.
+ * A connection carries one request, as a line of JSON, and one response. A command of 1.0.0-rc.2 closes its half of
+ * the connection before the response.
  */
 import { once } from 'node:events';
 import { existsSync, rmSync } from 'node:fs';
@@ -85,8 +85,6 @@ export async function sendAdminRequest(directory: string, request: AdminRequest)
     release();
   }
   socket.write(`${JSON.stringify(request)}\n`);
-  // A named pipe cannot be half closed. Servers that would wait for that have another pipe name.
-  if (!usesNamedPipe) socket.end();
   const response = (await json(socket).catch(() => ({
     problem: 'the server stopped before it responded, so the outcome is unknown: check its log',
   }))) as AdminResponse;

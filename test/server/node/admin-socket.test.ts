@@ -1,7 +1,7 @@
 /** The framing and the address of the admin socket. */
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
-import { connect, createServer } from 'node:net';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -31,20 +31,11 @@ test('responds to a line while the connection is open in both directions', async
 });
 
 describe.skipIf(isWindows)('on a Unix socket', () => {
-  test('responds to a request without a line break, as 0.9.0 sends it', async () => {
+  test('responds to a command that has closed its half, as that of 1.0.0-rc.2 does', async () => {
     const directory = temporaryFolder();
     await listen(directory);
-    const socket = connect(join(directory, 'server.sock')).end(JSON.stringify({ recover }));
+    const socket = connect(join(directory, 'server.sock')).end(`${JSON.stringify({ recover })}\n`);
     expect(await json(socket)).toEqual({ done: recover, isComplete: true });
-  });
-
-  test('reaches a server that reads to the end, as 0.9.0 does', async () => {
-    const directory = temporaryFolder();
-    const old = createServer({ allowHalfOpen: true }, (socket) => {
-      void json(socket.iterator({ destroyOnReturn: false })).then(() => socket.end('{"done":"old"}'));
-    }).listen(join(directory, 'server.sock'));
-    onTestFinished(() => void old.close());
-    expect(await sendAdminRequest(directory, { recover })).toEqual({ report: 'old', isComplete: true });
   });
 
   test('replaces a stale socket in a deep directory, keeps it private, and leaves nothing behind', async () => {

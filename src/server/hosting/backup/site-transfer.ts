@@ -34,8 +34,8 @@ export interface SiteGroup {
   readonly id: GroupId;
   readonly usedAt: number | null;
   readonly restore?: RestoreState | undefined;
-  /** Whether the group has outgrown the size limit, and has not been hosted since. Release 0.8.0 omits it. */
-  readonly isHandedOver?: boolean;
+  /** Whether the group has outgrown the size limit, and has not been hosted since. */
+  readonly isHandedOver: boolean;
 }
 
 export interface Site {

@@ -40,8 +40,7 @@ const noticeableMs = 250;
 const joinMs = 10_000;
 
 export class PageConnection {
-  /** Undefined if a process of an earlier release has authorized the page, which does not forward the result. */
-  readonly authorization: PageAuthorization | undefined;
+  readonly authorization: PageAuthorization;
   /** Counts the connections of the namespace in the order of their arrival. */
   readonly number: number;
   /** Called once, when the connection ends. */
@@ -53,15 +52,15 @@ export class PageConnection {
   endTurn: () => void = () => undefined;
   readonly #client: ClientConnection;
 
-  constructor(client: ClientConnection, authorization: PageAuthorization | undefined, number: number) {
+  constructor(client: ClientConnection, authorization: PageAuthorization, number: number) {
     this.#client = client;
     this.authorization = authorization;
     this.number = number;
-    this.isSuperseded = authorization?.isResumed === true;
+    this.isSuperseded = authorization.isResumed === true;
   }
 
   get account(): AuthorizedAccount | null {
-    return this.authorization?.account ?? null;
+    return this.authorization.account;
   }
 
   get address(): string | undefined {
@@ -115,10 +114,10 @@ export class PageConnections {
   }
 
   /** Returns the registry for one page's signaling connection. */
-  topicsFor(authorization: PageAuthorization | undefined): Topics {
+  topicsFor(authorization: PageAuthorization): Topics {
     const topics = this.#topics;
     const { size, isAvailable, member } = topics;
-    const bindsLinks = Boolean(authorization?.account);
+    const bindsLinks = Boolean(authorization.account);
     return {
       size,
       isAvailable,
@@ -132,9 +131,9 @@ export class PageConnections {
     };
   }
 
-  #connected(client: ClientConnection, authorization: PageAuthorization | undefined, welcome: () => void): () => void {
+  #connected(client: ClientConnection, authorization: PageAuthorization, welcome: () => void): () => void {
     // A page that has outlived a hibernation is connected already, and cannot wait.
-    const arrivals = authorization?.isResumed === true ? undefined : this.#arrivals;
+    const arrivals = authorization.isResumed === true ? undefined : this.#arrivals;
     const refusal = arrivals?.refuseIfFull();
     if (refusal) {
       client.end(refusal.code, refusal.message);
@@ -144,7 +143,7 @@ export class PageConnections {
     const { account } = connection;
     this.#open.set(client.name, connection);
     connection.closeListeners.add(() => this.#open.delete(client.name));
-    if (authorization !== undefined && this.#precedesDisconnect(authorization)) connection.end();
+    if (this.#precedesDisconnect(authorization)) connection.end();
     else if (account?.authorizedUntil !== undefined) this.#endAt(connection, account.authorizedUntil);
     if (account !== null && connection.isOpen && !connection.isSuperseded) this.supersede(account);
     if (arrivals === undefined) welcome();

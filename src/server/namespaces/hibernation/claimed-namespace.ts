@@ -27,7 +27,7 @@ export interface ClaimedNamespaceInit {
 
 /** A page's signaling socket that an adapter has accepted. */
 export interface AcceptedPage {
-  readonly authorization: PageAuthorization | undefined;
+  readonly authorization: PageAuthorization;
   readonly hold: SocketHold;
 }
 
@@ -168,7 +168,7 @@ export class ClaimedNamespace implements PageSockets<Page> {
     this.#suspended.delete(page);
     this.#connected.add(page);
     page.hold.take(server);
-    const authorization = page.authorization && { ...page.authorization, isResumed: true };
+    const authorization = { ...page.authorization, isResumed: true };
     page.connection.resume(server.core.deps.connections.topicsFor(authorization));
   }
 

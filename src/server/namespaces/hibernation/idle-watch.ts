@@ -20,8 +20,6 @@ export interface IdleWatchInit<Socket> {
 
 const shortestCheckMs = 25;
 const longestCheckMs = 1000;
-/** How long pages get to respond to the first poll. */
-const responseMs = 500;
 
 /**
  * The namespace is in one of three states:
@@ -42,8 +40,6 @@ export class IdleWatch<Socket> {
   /** The last poll: the pages that were asked, and those of them that have not consented. */
   #poll: { readonly asked: ReadonlySet<Socket>; readonly awaited: Set<Socket> } | null = null;
   #polledAt: number;
-  /** Whether pages that withheld their consent have been asked again since the namespace became quiet. */
-  #hasRepeated = false;
 
   constructor(init: IdleWatchInit<Socket>) {
     const { clock, afterMs } = init;
@@ -60,7 +56,6 @@ export class IdleWatch<Socket> {
     if (state === null || state !== this.#quiet.state) {
       this.#quiet = { state, since: clock.now() };
       this.#poll = null;
-      this.#hasRepeated = false;
     }
     if (state === null || !server.isHeldOnlyBy(pages.length) || isComparingStates(server.core)) return false;
     return clock.now() - Math.max(this.#quiet.since, server.usedAt) >= afterMs;
@@ -72,10 +67,7 @@ export class IdleWatch<Socket> {
     if (!this.#isQuiet(pages) || pages.length === 0) return;
     // While a page withholds its consent, as one without hibernation always does, the others are not asked again.
     const objectors = pages.filter((page) => this.#poll?.awaited.has(page) === true);
-    // A page of release 0.3.0 refuses the first poll after a call, however long ago that call was.
-    const isFirstRepeat = objectors.length > 0 && !this.#hasRepeated;
-    if (clock.now() - this.#polledAt < (isFirstRepeat ? Math.min(afterMs, responseMs) : afterMs)) return;
-    this.#hasRepeated ||= isFirstRepeat;
+    if (clock.now() - this.#polledAt < afterMs) return;
     this.#ask(objectors.length > 0 ? objectors : pages);
   }
 

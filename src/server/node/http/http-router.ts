@@ -119,7 +119,7 @@ export class HttpRouter implements SocketAdapter {
     return this.#upgradeSignaling(incoming, head, () => Promise.resolve(topics));
   }
 
-  #acceptPage(server: NamespaceServer, socket: Duplex, authorization: PageAuthorization | undefined): Topics {
+  #acceptPage(server: NamespaceServer, socket: Duplex, authorization: PageAuthorization): Topics {
     const hold = this.#hold(server, socket);
     const topics = server.core.deps.connections.topicsFor(authorization);
     return this.#init.namespaces.hibernating?.adopt(server, topics, { authorization, hold }) ?? topics;

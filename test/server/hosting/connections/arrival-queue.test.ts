@@ -16,7 +16,11 @@ function crowded(load: 'saturated' | 'idle' = 'saturated') {
   const turns = addCrowd(maxTurns);
   const events: string[] = [];
   const newName = () => new PageConnections(new LocalTopics(), clock, queue);
-  const connect = (to: PageConnections, name: string, authorization?: PageAuthorization) => {
+  const connect = (
+    to: PageConnections,
+    name: string,
+    authorization: PageAuthorization = { account: null, askedAt: 0 },
+  ) => {
     const end = (code: string, message: string): void => void events.push(`${name} ${code}: ${message}`);
     return to.topicsFor(authorization).connected?.({ name, end }, () => events.push(name));
   };

@@ -142,14 +142,14 @@ test('Z2 a read restarts the idle period, and the poll follows about one period 
   expect(consent('a', 'b')).toBe(true);
 });
 
-test('Z1 a page that refuses the first poll is asked again promptly, but only once', () => {
+test('Z1 a page that withholds its consent is asked again after the idle time, and the others are not', () => {
   const { clock, consent, takeAsked } = start();
   takeAsked();
   consent('a');
-  clock.pass(500);
-  expect(takeAsked()).toEqual(['b']);
   clock.pass(afterMs - 1000);
   expect(takeAsked()).toEqual([]);
+  clock.pass(1000);
+  expect(takeAsked()).toEqual(['b']);
 });
 
 test('Z1 a page that connects during the poll must consent too', () => {
