@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { TestBrowser } from '../host/browser.ts';
-import { hostId, list, type List, signalingUrl, Tabs } from '../host/tabs.ts';
+import { list, type List, signalingUrl, Tabs } from '../host/tabs.ts';
 
 function track(tabs: Tabs) {
   const running = new Set<string>();
