@@ -186,7 +186,8 @@ export function findBreaks(
         return problems ?? [`${where}: ${write(old)} is gone`];
       }),
       ...added.map((other) => `${where} may now be ${write(other)}`),
-    ];
+      // As in `compareObjects`, a listed change must not make another union member seem closer.
+    ].filter(isUnlisted);
   }
 
   /**

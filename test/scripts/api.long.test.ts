@@ -11,6 +11,8 @@ const heirs = `export interface First extends Options {} export type Second = Pa
   export declare function open(first: First, second: Second): void;`;
 const overloads = `export interface Status { a: 1; b: 1; c: 1 }
   export declare function use(): Status; export declare function use(): string;`;
+const holders = `export type Reason = 'a' | 'b' | 'c' | 'd'; export interface Box { current: Reason }
+  export declare function hold(): Box | { other: 1 };`;
 const events = "export declare function next(): { kind: 'join'; id: string } | { kind: 'leave' };";
 
 /** Columns: the change, the released declarations, the current declarations, and the expected breaking changes. */
@@ -72,6 +74,12 @@ const cases: readonly (readonly [change: string, before: string, now: string, mi
     `${options} ${open}`,
     `${options} ${open.replace(')', ', name: string)')}`,
     ['flotilla: open() now requires name'],
+  ],
+  [
+    'one member of a union loses two strings',
+    holders,
+    holders.replace(" | 'b' | 'c'", ''),
+    ['flotilla: Box.current is gone', 'flotilla: Reason: "b" is gone', 'flotilla: Reason: "c" is gone'],
   ],
   [
     'an error code is removed',
@@ -206,6 +214,10 @@ describe('the changelog', () => {
     expect(unlisted('the result of one overload loses two keys', changelog(listing('Status.a', 'Status.b')))).toEqual(
       [],
     );
+  });
+
+  test('accepts the listed breaks of a union member, although another member has fewer', () => {
+    expect(unlisted('one member of a union loses two strings', changelog(listing('Reason', 'b', 'c')))).toEqual([]);
   });
 
   test.each([
