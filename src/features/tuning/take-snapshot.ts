@@ -1,7 +1,7 @@
 /**
  * Implements `group.snapshot`. The member that owns the store takes the snapshot. A secondary tab has only an in-memory
  * replica, so it asks its browser's primary tab with `CopySnapshot`: a member responds to that message once it has a
- * durable snapshot of the requested index, and takes one if necessary. Primary tabs of earlier releases do so too.
+ * durable snapshot of the requested index, and takes one if necessary.
  */
 import type { Index } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';

@@ -1,6 +1,6 @@
 /**
  * The WebSockets of an object: the signaling connections of pages and backends, which use the hibernation API, and the
- * separate link sockets of older pages. Each keeps its namespace open, and is closed with it.
+ * separate link sockets of pages whose address has no key. Each keeps its namespace open, and is closed with it.
  */
 import type { Refusal } from '../../../signaling-server/admission.ts';
 import { closeWith, Connection } from '../../../signaling-server/connection.ts';
