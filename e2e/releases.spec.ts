@@ -1,4 +1,4 @@
-/** Tests groups that mix tabs of the previous release with tabs of the current build, as happens during a deployment. */
+/** Tests groups that mix tabs of the previous release with tabs of the current build, as during a deployment. */
 import type { GroupId } from '../src/index.ts';
 import { decompress, previous, type Release } from '../test/released/archives.ts';
 import { restoreDatabases } from '../test/released/recorded-databases.ts';

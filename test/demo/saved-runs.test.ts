@@ -1,6 +1,6 @@
 /**
  * A saved `#run=` link is stored data: it holds only a setup and actions, so any change to what members send, or when,
- * shows its reader another run. The code of 1.0.0-rc.2 wrote the links and hashes in `saved-runs.json`. Never edit them.
+ * shows its reader another run. Release 1.0.0-rc.2 wrote the links and hashes in `saved-runs.json`. Never edit them.
  */
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';

@@ -1,6 +1,6 @@
 /**
- * Today's `flotilla serve` opens the data directory and the backups of release 0.2.0, and serves current pages and those
- * of the previous release. README.md in this folder describes the groups.
+ * Today's `flotilla serve` opens the data directory and the backups of release 0.2.0, and serves current pages and
+ * those of the previous release. README.md in this folder describes the groups.
  */
 import { spawnSync } from 'node:child_process';
 import { readdirSync, rmSync } from 'node:fs';

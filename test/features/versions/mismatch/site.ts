@@ -9,20 +9,11 @@ import { SimServer } from '../../../server-simulation/server.ts';
 import { Network } from '../../../server-simulation/world/pipes.ts';
 import { SimWebRtc } from '../../../server-simulation/world/webrtc.ts';
 import { BrowserProfile } from '../../../sync/random-users/browser-profile.ts';
-import type { PageBundle } from '../../../sync/random-users/page-bundle.ts';
-import type * as page from './page.ts';
-import { Tab, type Visit } from './tab.ts';
-
-/**
- * `future` is today's code two wire versions later, which refuses today's. `past` is today's code with a version that
- * today's refuses. Unlike rc.1, it can tell its user.
- */
-export type Build = 'today' | 'rc.1' | 'future' | 'past';
-export type Pages = Readonly<Record<Build, PageBundle<typeof page>>>;
+import { type Build, type Pages, Tab, type TabSite, type Visit } from './tab.ts';
 
 export const backupEveryMs = 60_000;
 
-export class Site {
+export class Site implements TabSite {
   readonly scheduler: Scheduler;
   readonly pages: Pages;
   readonly hasRoles: boolean;

@@ -1,8 +1,8 @@
 /** What pages say and do when their releases cannot share a group. */
 import assert from 'node:assert/strict';
 import type { SimServer } from '../../../server-simulation/server.ts';
-import { backupEveryMs, type Build, type Site } from './site.ts';
-import type { Tab } from './tab.ts';
+import { backupEveryMs, type Site } from './site.ts';
+import type { Build, Tab } from './tab.ts';
 
 const mustReload = /another tab or device must reload/i;
 const needsUpdate = /this page needs an update/;

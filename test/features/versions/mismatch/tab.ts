@@ -3,13 +3,33 @@ import assert from 'node:assert/strict';
 import type { Cause } from '../../../../src/group/cause.ts';
 import type { Group } from '../../../../src/group/group.ts';
 import type { SyncTracker } from '../../../../src/sync/types.ts';
-import { SimProcess } from '../../../../toolkit/world/scheduler.ts';
+import { type Scheduler, SimProcess } from '../../../../toolkit/world/scheduler.ts';
+import type { PlainSignaling } from '../../../server-simulation/plain-signaling.ts';
 import { SimServer } from '../../../server-simulation/server.ts';
+import type { SimWebRtc } from '../../../server-simulation/world/webrtc.ts';
 import type { BrowserProfile } from '../../../sync/random-users/browser-profile.ts';
+import type { PageBundle } from '../../../sync/random-users/page-bundle.ts';
 import { PageWindow } from '../../../sync/random-users/page-window.ts';
 import { wordsOf } from '../../../sync/random-users/tab.ts';
 import type * as page from './page.ts';
-import type { Build, Site } from './site.ts';
+
+/**
+ * `future` is today's code two wire versions later, which refuses today's. `past` is today's code with a version that
+ * today's refuses. Unlike rc.1, it can tell its user.
+ */
+export type Build = 'today' | 'rc.1' | 'future' | 'past';
+export type Pages = Readonly<Record<Build, PageBundle<typeof page>>>;
+
+/** What a tab needs of its site. */
+export interface TabSite {
+  readonly scheduler: Scheduler;
+  readonly pages: Pages;
+  readonly hasRoles: boolean;
+  readonly webRtc: SimWebRtc;
+  readonly server: PlainSignaling | SimServer;
+  readonly otherBuild: string | false;
+  load(build: Build, visit: Visit, browser: BrowserProfile): Tab;
+}
 
 type List = Group<string[], string, null>;
 
@@ -27,13 +47,13 @@ export class Tab {
   readonly shown: Set<string> = new Set();
   updateChecks = 0;
   reloads = 0;
-  readonly #site: Site;
+  readonly #site: TabSite;
   readonly #visit: Visit;
   readonly #window: PageWindow;
   #open: { readonly group: List; readonly sync: SyncTracker<string, null> } | null = null;
   #waiting: { readonly reason: string; readonly cause?: Cause } = { reason: '' };
 
-  constructor(site: Site, build: Build, visit: Visit, browser: BrowserProfile) {
+  constructor(site: TabSite, build: Build, visit: Visit, browser: BrowserProfile) {
     this.#site = site;
     this.#visit = visit;
     this.browser = browser;

@@ -5,8 +5,9 @@ import { Journal } from '../../../sync/random-users/journal.ts';
 import { PageBundle } from '../../../sync/random-users/page-bundle.ts';
 import type { WorkerData } from '../../../sync/random-users/seed-runner.ts';
 import { type Seeded, serveRuns } from '../../../sync/random-users/serve-runs.ts';
-import { type Build, type Pages, Site } from './site.ts';
+import { Site } from './site.ts';
 import { stories, storiesWithoutRoles } from './stories.ts';
+import type { Build, Pages } from './tab.ts';
 
 export interface Run extends Seeded {
   readonly title: string;
