@@ -68,16 +68,19 @@ test("a template of 0f70c17e works with today's package, and keeps the releases 
   await expect(build()).rejects.toHaveProperty('cause.stderr', expect.stringMatching(/lacks .*: 1002-45972e3641/));
 });
 
-test("an unchanged template of 03f91977 works with today's package, and needs no new release", async () => {
-  vi.stubEnv('CI', 'false');
-  const project = new ProjectFolder();
-  unpackProject(project.root, '03f91977');
-  const frozen = project.snapshot('releases');
-  const published = project.read('dist/flotilla-releases.json');
-  project.remove('dist');
+test.each(['03f91977', 'fbf8df9a'] as const)(
+  "a template of %s works with today's package, and needs no new release",
+  async (release) => {
+    vi.stubEnv('CI', 'false');
+    const project = new ProjectFolder();
+    unpackProject(project.root, release);
+    const frozen = project.snapshot('releases');
+    const published = project.read('dist/flotilla-releases.json');
+    project.remove('dist');
 
-  await expectUpdateWorks(project, 'npm run check');
-  expect(project.read('dist/flotilla-releases.json')).toBe(published);
-  await npmIn(project.root, 'exec', '--no', '--', 'flotilla', 'release');
-  expect(project.snapshot('releases')).toEqual(frozen);
-});
+    await expectUpdateWorks(project, 'npm run check');
+    expect(project.read('dist/flotilla-releases.json')).toBe(published);
+    await npmIn(project.root, 'exec', '--no', '--', 'flotilla', 'release');
+    expect(project.snapshot('releases')).toEqual(frozen);
+  },
+);

@@ -1,5 +1,6 @@
 /** The previous release in Node, for tests in which it shares a group with today's code. */
 import { join } from 'node:path';
+import type { Table } from '../../src/index.ts';
 import type { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import type { openHostWith } from '../../src/node/node-host.ts';
 import type { socketConnect } from '../../src/transport/socket/socket-connection.ts';
@@ -15,7 +16,7 @@ interface SocketHosts {
 /** What a test needs to run a member. Use machines and databases only with the build that created them. */
 export type Build = Pick<Package, 'defineMachine' | 'LevelDatabase' | 'openNodeHost'> & SocketHosts;
 
-type Internals = SocketHosts & { readonly ReplicatedMachine: typeof ReplicatedMachine };
+type Internals = SocketHosts & { readonly ReplicatedMachine: typeof ReplicatedMachine; readonly Table: typeof Table };
 
 export const released: Package & Internals = {
   ...(await importChunks<Internals>(previous, 'common', 'mesh', 'node-host')),

@@ -4,12 +4,10 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { at } from '../../scripts/shared/pages.ts';
-import { extract } from './archives.ts';
-
-type ProjectRelease = 'fece9267' | 'f9bebdbc' | '0f70c17e' | '03f91977';
+import { extract, type Release } from './archives.ts';
 
 /** Writes the project's files. `package.json` names the release's tarball in `vendor/`, which is not among them. */
-export function unpackProject(folder: string, release: ProjectRelease = 'fece9267'): void {
+export function unpackProject(folder: string, release: Release = 'fece9267'): void {
   extract(release, 'project.br', folder);
 }
 

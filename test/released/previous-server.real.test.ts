@@ -1,0 +1,64 @@
+/** The server of the previous release hosts current pages, and today's server continues its data and its backup. */
+import { join } from 'node:path';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { type GroupId, Table } from '../../src/index.ts';
+import type { FlotillaServer } from '../../src/server/index.ts';
+import { temporaryFolder } from '../server/hosting/fixture.ts';
+import { polling } from '../server/mounted.ts';
+import { extract, madeBy } from './archives.ts';
+import { asJson, bookingRules, recordedZone } from './bookings.ts';
+import { closedAfterTest, serve, today } from './proxied-server.ts';
+import { released } from './released-code.ts';
+import type { Package } from './released-package.ts';
+
+const made = (madeBy('fbf8df9a') as { readonly server: { readonly id: GroupId; readonly state: object } }).server;
+const options = { keepVote: true, log: () => undefined };
+
+beforeEach(() => {
+  vi.stubEnv('TZ', recordedZone);
+  onTestFinished(() => void vi.unstubAllEnvs());
+});
+
+function unpack(path: 'data' | 'backups'): string {
+  const folder = temporaryFolder();
+  extract('fbf8df9a', 'server.br', folder);
+  return join(folder, path);
+}
+
+const machineOf = (build: Package) => build.defineMachine(bookingRules(build === today ? Table : released.Table));
+
+/** Checks the stored state in the backend and in a page of each build, and that all three then write together. */
+async function expectShared(flotilla: FlotillaServer, build: Package): Promise<void> {
+  const backend = await closedAfterTest(flotilla.open({ name: 'bookings', machine: machineOf(build) }));
+  const groups = [backend];
+  for (const pages of [released, today])
+    groups.push(
+      await closedAfterTest(pages.joinGroup({ machine: machineOf(pages), invite: backend.invite, storage: 'memory' })),
+    );
+  for (const group of groups) {
+    await group.barrier();
+    expect([group.id, asJson(group.state)]).toEqual([made.id, made.state]);
+  }
+  for (const group of groups) await group.propose({ op: 'vote', option: 0 });
+  for (const group of groups)
+    await expect.poll(() => asJson(group.state), polling).toEqual({ ...made.state, votes: { bytes: [4, 2, 1] } });
+}
+
+test.each([
+  ["today's", today],
+  ['the released', released],
+])('%s server continues the directory of 1.0.0-rc.2, for pages of both', async (_, build) => {
+  await expectShared(await serve(build, { ...options, store: { directory: unpack('data') } }), build);
+});
+
+test('the backup folder of 1.0.0-rc.2 restores the same state', async () => {
+  const path = unpack('backups');
+  const flotilla = await serve(today, {
+    ...options,
+    store: { directory: temporaryFolder() },
+    backup: { directory: path },
+  });
+  await flotilla.restore({ path });
+  await flotilla.recover({ id: made.id });
+  await expectShared(flotilla, today);
+});
