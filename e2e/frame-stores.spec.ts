@@ -2,6 +2,7 @@
 import type { Frame, Page } from 'playwright/test';
 import { expect, test } from './fixtures.ts';
 import type { Flotilla, Options } from './pages/offer.ts';
+import { resumeScene } from './recorded-storage.ts';
 
 declare const flotilla: Flotilla;
 declare const options: Options;
@@ -52,7 +53,7 @@ test('a closed frame keeps its store from other tabs, also after a reload @long'
   expect(await openFrame(page, 'a')).toBe(a);
 });
 
-for (const release of ['released-b5a8a54a', 'library']) {
+for (const release of ['released-fbf8df9a', 'library']) {
   test(`a frame whose name changes on each load keeps its member: ${release} @long`, async ({ openTab, harness }) => {
     const page = await openTab(pageAt(harness, release));
     const member = await openFrame(page, 'first');
@@ -78,37 +79,22 @@ for (const name of ['a', '']) {
 }
 
 test('a frame finds its store of 0.5.0, and a new tab finds it once that tab has closed @long', async ({
-  openTab,
+  page,
+  context,
   harness,
 }) => {
-  const page = await openTab(pageAt(harness));
-  const member = await openFrame(page, 'a', pageAt(harness, 'released-b5a8a54a'));
-  await page.reload();
-  expect(await openFrame(page, 'a')).toBe(member);
+  const members = await resumeScene(page, pageAt(harness), 'b5a8a54a', 'frames');
+  expect(await openFrame(page, 'a')).toBe(members.a);
   await page.close();
-  const next = await openTab(pageAt(harness));
+  const next = await context.newPage();
+  await next.goto(pageAt(harness));
   await expect.poll(() => heldLocks(next)).toEqual([]);
-  expect(await memberOf(next)).toBe(member);
+  expect(await memberOf(next)).toBe(members.a);
 });
 
-test('named frames find their stores of 0.6.0 in any order @long', async ({ openTab, harness }) => {
-  const page = await openTab(pageAt(harness));
-  const members = new Map<string, string>();
-  for (const name of ['a', 'b', 'c'])
-    members.set(name, await openFrame(page, name, pageAt(harness, 'released-29316d1d')));
-  await page.reload();
-  for (const name of ['b', 'a', 'c']) expect(await openFrame(page, name)).toBe(members.get(name));
-});
-
-test('a tab of 0.5.0 ignores a reservation, but never shares the store with its frame @long', async ({
-  openTab,
-  harness,
-}) => {
-  const page = await openTab(pageAt(harness));
-  const member = await openFrame(page, 'a');
-  await closeFrame(page, 'a');
-  expect(await memberOf(await openTab(pageAt(harness, 'released-b5a8a54a')))).toBe(member);
-  expect(await openFrame(page, 'a')).not.toBe(member);
+test('named frames find their stores of 0.6.0 in any order @long', async ({ page, harness }) => {
+  const members = await resumeScene(page, pageAt(harness), '29316d1d', 'frames');
+  for (const name of ['b', 'a', 'c']) expect(await openFrame(page, name)).toBe(members[name]);
 });
 
 test('in a page of another origin, frames keep the stores of their closed siblings @long', async ({

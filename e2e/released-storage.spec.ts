@@ -1,129 +1,105 @@
-/** The current build reads what a page of release 0.6.0 or later has left in Web Storage and IndexedDB. */
+/** The current build reads what a page of release 0.5.0 or later has left in Web Storage and IndexedDB. */
 import type { Page } from 'playwright/test';
+import type { GroupId } from '../src/index.ts';
+import { releasesSince } from '../test/released/archives.ts';
 import { expect, test } from './fixtures.ts';
 import type { Flotilla, Options } from './pages/offer.ts';
+import { resumeScene } from './recorded-storage.ts';
 
 declare const flotilla: Flotilla;
 declare const options: Options;
 
 const today = 'library.html?{}';
 
-const open = (page: Page, given: { id?: string } = {}): Promise<string> =>
-  page.evaluate(async (more) => (await flotilla.openInApp({ ...options, ...more })).id, given);
+const open = (page: Page): Promise<string> => page.evaluate(async () => (await flotilla.openInApp(options)).id);
 
-const create = (page: Page) =>
-  page.evaluate(async () => {
-    const { id, invite } = await flotilla.createGroup(options);
-    return { id, link: flotilla.inviteLink(invite) };
-  });
+async function besides(page: Page): Promise<Page> {
+  const tab = await page.context().newPage();
+  await tab.goto(page.url());
+  return tab;
+}
 
-for (const release of ['29316d1d', 'fece9267', 'f9bebdbc', '0f70c17e', '03f91977']) {
-  const released = `released-${release}.html?{}`;
-
-  test(`openInApp finds the group of a tab, and the last group, of ${release} @long`, async ({ openTab, harness }) => {
-    const page = await openTab(harness + released);
-    const other = await openTab(harness + released);
-    const own = await open(page, { id: (await create(page)).id });
-    const last = await open(other, { id: (await create(other)).id });
-    // Without the keys, this most recent group would be chosen.
-    await create(other);
-    expect(await open(await openTab(harness + today))).toBe(last);
-    await page.goto(harness + today);
+for (const release of releasesSince('29316d1d')) {
+  test(`openInApp finds the group of a tab, and the last group, of ${release} @long`, async ({ page, harness }) => {
+    // Without the keys, a third and most recent group would be chosen.
+    const { own, last } = await resumeScene(page, harness + today, release, 'opened');
+    expect(await open(await besides(page))).toBe(last);
     expect(await open(page)).toBe(own);
   });
 
-  test(`an invite that ${release} has captured is still pending @long`, async ({ openTab, harness }) => {
-    const { id, link } = await create(await openTab(harness + released));
-    const page = await openTab(link);
-    await page.evaluate(() => flotilla.captureInvite());
-    await page.goto(harness + today);
-    expect(await page.evaluate(() => flotilla.captureInvite())).toMatchObject({ group: id });
-    expect(await open(page)).toBe(id);
+  test(`an invite that ${release} has captured is still pending @long`, async ({ page, harness }) => {
+    const { invited } = await resumeScene(page, harness + today, release, 'captured');
+    expect(await page.evaluate(() => flotilla.captureInvite())).toMatchObject({ group: invited });
+    expect(await open(page)).toBe(invited);
   });
 
-  test(`a join that was declined on ${release} is not resumed @long`, async ({ openTab, page, harness }) => {
-    const { link } = await create(await openTab(harness + released));
-    await page.goto(link);
-    await page.evaluate(async () => {
-      (await flotilla.openInApp({ ...options, immediate: true })).close();
-      flotilla.discardInvites();
-    });
-    await page.goto(harness + today);
+  test(`a join that was declined on ${release} is not resumed @long`, async ({ page, harness }) => {
+    await resumeScene(page, harness + today, release, 'declined');
     await expect(open(page)).rejects.toThrow('neither the group nor an invite');
   });
 
   test(`openFromUrl reopens the group of ${release} after a reload without the invite @long`, async ({
-    openTab,
+    page,
     harness,
   }) => {
-    const page = await openTab(harness + released);
-    const openFromUrl = (): Promise<string> => page.evaluate(async () => (await flotilla.openFromUrl(options)).id);
-    // The key contains the path, which a deployment does not change.
-    const moveToToday = (): Promise<void> => page.evaluate((url) => history.replaceState(null, '', url), today);
-    await moveToToday();
-    const id = await openFromUrl();
-    await moveToToday();
-    await page.reload();
-    expect(await openFromUrl()).toBe(id);
+    const { own } = await resumeScene(page, harness + today, release, 'fromUrl');
+    expect(await page.evaluate(async () => (await flotilla.openFromUrl(options)).id)).toBe(own);
   });
 
-  test(`a digest of ${release} in IndexedDB reveals only an edited machine @long`, async ({ openTab, harness }) => {
-    const page = await openTab(harness + released);
-    const differs = (start: number): Promise<boolean> =>
-      page.evaluate(async (initial) => {
+  for (const [machine, initial] of [
+    ['the same', 0],
+    ['an edited', 10],
+  ] as const) {
+    test(`a digest of ${release} in IndexedDB is compared with ${machine} machine @long`, async ({ page, harness }) => {
+      await resumeScene(page, harness + today, release, 'digest');
+      const replayed = await page.evaluate(async (start) => {
         const apply = (sum: number, add: number) => ({ state: sum + add, result: null });
-        const machine = flotilla.defineMachine({ name: location.hash.slice(1), initial, apply });
-        const group = await flotilla.openInApp({ machine, create: true });
+        const group = await flotilla.openInApp({
+          machine: flotilla.defineMachine({ name: 'sum', initial: start, apply }),
+        });
         await group.propose(1);
-        return group.status().member.replayDifference !== undefined;
-      }, start);
-    for (const initial of [0, 1]) {
-      await page.goto(`${harness}${released}#sum${initial}`);
-      await differs(0);
-      await page.goto(`${harness}${today}#sum${initial}`);
-      expect(await differs(initial)).toBe(initial !== 0);
-    }
-  });
+        return { state: group.state, differs: group.status().member.replayDifference !== undefined };
+      }, initial);
+      expect(replayed).toEqual({ state: initial + 2, differs: initial !== 0 });
+    });
+  }
 }
 
-test('a join attempt of fece9267 keeps its start time, its tab and its renewal @long', async ({
-  openTab,
-  page,
-  harness,
-  signaling,
-}) => {
-  const query = encodeURIComponent(JSON.stringify({ signaling: signaling.url }));
-  const released = `${harness}released-fece9267.html?${query}`;
-  const chosen = (tab: Page): Promise<string> =>
-    tab.evaluate(async () => (await flotilla.openInApp({ ...options, immediate: true })).id);
-  const skip = (tab: Page, hours: number): Promise<unknown> =>
-    tab.evaluate(`{ const { now } = Date; Date.now = () => now() + ${hours * 3_600_000}; }`);
-  const visitToday = async (hours: number): Promise<string> => {
-    const tab = await openTab(harness + today);
-    await skip(tab, hours);
-    return chosen(tab).finally(() => tab.close());
-  };
-  await page.goto(released);
-  const { id, link } = await create(page);
-  await page.close();
-  const own = (await create(await openTab(released))).id;
+/** Returns the group that a tab opens once its clock has skipped some hours. */
+async function chosenAfter(hours: number, tab: Page): Promise<string> {
+  await tab.evaluate(`{ const { now } = Date; Date.now = () => now() + ${hours * 3_600_000}; }`);
+  return tab.evaluate(async () => (await flotilla.openInApp({ ...options, immediate: true })).id);
+}
 
-  // The join begins five hours after the invite was captured, in a tab that has followed no link.
-  await (await openTab(link)).evaluate(() => flotilla.captureInvite());
-  const waiting = await openTab(released);
-  await skip(waiting, 5);
-  expect(await chosen(waiting)).toBe(id);
-  expect(await visitToday(5.5)).toBe(id);
-  expect(await visitToday(6.5)).toBe(own);
+async function visitAfter(hours: number, page: Page): Promise<string> {
+  await using tab = await besides(page);
+  return await chosenAfter(hours, tab);
+}
 
-  // No tab has the group open now, so only this tab's mark keeps the join alive.
-  await waiting.goto(harness + today);
-  await expect.poll(() => visitToday(5.5)).toBe(own);
-  await skip(waiting, 5.5);
-  expect(await chosen(waiting)).toBe(id);
-  await waiting.close();
-  await expect.poll(() => visitToday(5.5)).toBe(own);
+test('a join attempt of fece9267 keeps its start time and its tab @long', async ({ page, harness }) => {
+  // The join has begun five hours after the invite was captured. Only its tab's mark keeps it alive.
+  const { own, invited } = await resumeScene(page, harness + today, 'fece9267', 'joining');
+  expect(await visitAfter(5.5, page)).toBe(own);
+  expect(await chosenAfter(5.5, page)).toBe(invited);
+  expect(await visitAfter(5.5, page)).toBe(invited);
+  expect(await visitAfter(6.5, page)).toBe(own);
+});
 
-  await (await openTab(link)).evaluate(() => flotilla.captureInvite());
-  expect(await visitToday(6.5)).toBe(id);
+test('a join attempt of fece9267 keeps its renewal @long', async ({ page, harness }) => {
+  const { invited } = await resumeScene(page, harness + today, 'fece9267', 'renewed');
+  expect(await visitAfter(6.5, page)).toBe(invited);
+});
+
+test('the group time that b5a8a54a saved at an unload continues @long', async ({ page, harness }) => {
+  // Ten minutes have passed just before the unload, so only `localStorage` has them.
+  const { own } = await resumeScene(page, harness + today, 'b5a8a54a', 'unloaded');
+  const elapsedMs = await page.evaluate(async (id) => {
+    const machine = flotilla.defineMachine({
+      name: 'stopwatch',
+      initial: 0,
+      apply: (last: number, _: null, { time }) => ({ state: time, result: time - last }),
+    });
+    return (await flotilla.openGroup({ machine, id })).propose(null);
+  }, own as GroupId);
+  expect(elapsedMs).toBeGreaterThan(590_000);
 });

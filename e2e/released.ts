@@ -3,7 +3,7 @@
  */
 import type { Plugin } from 'vite';
 import { at } from '../scripts/shared/pages.ts';
-import { decompress, type Release, releases } from '../test/released/archives.ts';
+import { decompress, type Release, runnableReleases } from '../test/released/archives.ts';
 
 const moduleOf = (release: Release): string => at(`test/released/${release}/library.js`);
 
@@ -12,11 +12,11 @@ export function importsReleased(): Plugin {
     name: 'released',
     enforce: 'pre',
     resolveId: (id) => {
-      const release = releases.find((name) => id === `virtual:released/${name}`);
+      const release = runnableReleases.find((name) => id === `virtual:released/${name}`);
       return release === undefined ? null : moduleOf(release);
     },
     load: (id) => {
-      const release = releases.find((name) => id === moduleOf(name));
+      const release = runnableReleases.find((name) => id === moduleOf(name));
       return release === undefined ? null : new TextDecoder().decode(decompress(release, 'library.br'));
     },
   };

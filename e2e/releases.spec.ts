@@ -1,6 +1,6 @@
 /** Tests groups that mix tabs of the previous release with tabs of the current build, as during a deployment. */
 import type { GroupId } from '../src/index.ts';
-import { decompress, previous, type Release } from '../test/released/archives.ts';
+import { decompress, previous } from '../test/released/archives.ts';
 import { restoreDatabases } from '../test/released/recorded-databases.ts';
 import type { Enter } from '../toolkit/playwright/index.ts';
 import { expect, test } from './fixtures.ts';
@@ -11,7 +11,7 @@ declare const flotilla: Flotilla;
 declare const options: Options;
 
 /** Which build a page gets when it is loaded. */
-type Build = Release | 'today';
+type Build = typeof previous | 'today';
 
 const withBuild = (url: string, build: Build): string =>
   build === 'today' ? url : url.replace('library.html', `released-${build}.html`);
@@ -203,33 +203,6 @@ for (const [first, second] of pairs) {
     expect(await newcomer.propose('word 2')).toBe(2);
   });
 }
-
-test('the current build continues the group time that release b5a8a54a saved at an unload @long', async ({
-  browserContext,
-  harness,
-}) => {
-  const page = await browserContext.newPage();
-  /** Opens the group, and proposes a command that returns the group time since the previous one. */
-  const lap = async (build: Build, known: GroupId | null) => {
-    await page.goto(withBuild(`${harness}library.html?{}`, build));
-    return page.evaluate(async (id) => {
-      const machine = flotilla.defineMachine({
-        name: 'stopwatch',
-        initial: 0,
-        apply: (last: number, _: null, { time }) => ({ state: time, result: time - last }),
-      });
-      const group = await (id === null ? flotilla.createGroup({ machine }) : flotilla.openGroup({ machine, id }));
-      return { id: group.id, elapsedMs: await group.propose(null) };
-    }, known);
-  };
-  const { id } = await lap('b5a8a54a', null);
-  // Ten minutes pass just before the unload, so only `localStorage` can have them.
-  await page.evaluate(() => {
-    const now = performance.now.bind(performance);
-    addEventListener('beforeunload', () => void (performance.now = () => now() + 600_000));
-  });
-  expect((await lap('today', id)).elapsedMs).toBeGreaterThan(590_000);
-});
 
 test('the current build opens IndexedDB data written by release 9e36701', async ({ browserContext, harness }) => {
   const file = new TextDecoder().decode(decompress('9e36701', 'indexeddb.br'));

@@ -1,15 +1,14 @@
 /** The project that release 0.7.0 generated adopts `flotilla release`, and keeps the boards that it has stored. */
 import { execFileSync } from 'node:child_process';
 import { chmodSync, symlinkSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { assert, expect, onTestFinished, test, vi } from 'vitest';
-import { createSignalingServer } from '../../signaling-server/index.ts';
+import { assert, expect, test, vi } from 'vitest';
 import type * as NodeEntry from '../../src/node/index.ts';
 import type { BoardMachine } from '../cli/release/tool-project.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { ProjectFolder } from '../vite/releases/project-folder.ts';
-import { importPackage, unpackModules } from './released-package.ts';
+import { extract } from './archives.ts';
 import { npmIn, unpackProject, updateProject } from './released-project.ts';
 
 const importFile = (path: string): Promise<unknown> => import(pathToFileURL(path).href);
@@ -18,11 +17,9 @@ const run = (project: ProjectFolder, ...args: readonly string[]): Promise<string
 const add = (id: string, more = {}): object => ({ op: 'add', id, text: id, to: 'doing', before: null, ...more });
 
 /** Builds the project's machine for Node, with the same plugins as its page. */
-async function build(project: ProjectFolder, name: string, library = 'flotilla'): Promise<BoardMachine> {
-  await run(project, 'vite', 'build', '--ssr', 'src/board.ts', '--outDir', `.wrangler/${name}`);
-  const file = `.wrangler/${name}/board.js`;
-  project.edit(file, /from "flotilla"/, `from ${JSON.stringify(library)}`);
-  return ((await importFile(project.at(file))) as { machine: BoardMachine }).machine;
+async function build(project: ProjectFolder): Promise<BoardMachine> {
+  await run(project, 'vite', 'build', '--ssr', 'src/board.ts', '--outDir', '.wrangler/edited');
+  return ((await importFile(project.at('.wrangler/edited/board.js'))) as { machine: BoardMachine }).machine;
 }
 
 /** Runs `npm run deploy` with a Wrangler that only builds, on a Node that seems new enough. */
@@ -46,17 +43,8 @@ test('a project of fece9267 follows the printed edits, deploys an edit, and keep
   unpackProject(project.root);
   await updateProject(project.root);
 
-  const signaling = await createSignalingServer({ port: 0, host: '127.0.0.1' });
-  onTestFinished(() => signaling.close());
-  const old = await importPackage('fece9267');
   const stored = temporaryFolder();
-  const deployed = await build(project, 'deployed', pathToFileURL(join(unpackModules('fece9267'), 'index.js')).href);
-  const oldDatabase = await old.LevelDatabase.open(stored);
-  const oldHost = await old.openNodeHost({ database: oldDatabase });
-  const board = await oldHost.create(deployed, signaling.url);
-  for (const id of ['pack', 'cook', 'read']) await board.propose(add(id));
-  oldHost.close();
-  await oldDatabase.close();
+  extract('fece9267', 'board.br', stored);
 
   const edits = await run(project, 'flotilla', 'release', '--adopt', 'src/board.ts');
   project.applyEdits(edits);
@@ -73,7 +61,7 @@ test('a project of fece9267 follows the printed edits, deploys an edit, and keep
   deploy(project);
   expect(project.ids()).toHaveLength(2);
 
-  const machine = await build(project, 'edited');
+  const machine = await build(project);
   symlinkSync(resolve('node_modules/node-datachannel'), project.at('node_modules/node-datachannel'));
   const today = (await importFile(project.at('node_modules/flotilla/dist/lib/src/node/index.js'))) as typeof NodeEntry;
   const database = await today.LevelDatabase.open(stored);

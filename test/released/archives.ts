@@ -22,6 +22,12 @@ export type Release = (typeof releases)[number];
 /** The only release that shares a live group with today's code. */
 export const previous = 'fbf8df9a';
 
+/** The releases whose code is kept. Today's code refuses the first. */
+export const runnableReleases: readonly RunnableRelease[] = ['03f91977', previous];
+export type RunnableRelease = '03f91977' | typeof previous;
+
+export const releasesSince = (first: Release): readonly Release[] => releases.slice(releases.indexOf(first));
+
 const read = (release: Release, name: string): Buffer => readFileSync(new URL(`${release}/${name}`, import.meta.url));
 
 /** Returns the ids and invites that belong to the stores of a release. */

@@ -1,6 +1,6 @@
-/** The application whose two browsers are in `03f91977/club.br`, and what they contain. */
+/** The application whose two browsers are in each `club.br`, and what they contain. */
 import type * as Main from '../../src/index.ts';
-import { decompress, madeBy } from './archives.ts';
+import { madeBy, readJson, type Release } from './archives.ts';
 import type { RecordedBrowser } from './guest-list.ts';
 
 export interface Request {
@@ -20,7 +20,7 @@ export interface Club {
   readonly form: Main.FormDraft<Request, Request, null>;
 }
 
-/** The group as release 1.0.0-rc.1 has last shown it to Ann. */
+/** The group as its release has last shown it to Ann. */
 interface Made {
   readonly id: Main.GroupId;
   readonly state: readonly Booking[];
@@ -28,12 +28,10 @@ interface Made {
   readonly personalLink: string;
 }
 
-export const madeClub = (): Made => (madeBy('03f91977') as { readonly club: Made }).club;
+export const madeClub = (release: Release): Made => (madeBy(release) as { readonly club: Made }).club;
 
-export function browserOf(user: 'ann' | 'ben'): RecordedBrowser {
-  const json = new TextDecoder().decode(decompress('03f91977', 'club.br'));
-  return (JSON.parse(json) as Record<typeof user, RecordedBrowser>)[user];
-}
+export const browserOf = (release: Release, user: 'ann' | 'ben'): RecordedBrowser =>
+  (readJson(release, 'club.br') as Record<typeof user, RecordedBrowser>)[user];
 
 /**
  * Opens the club with the given build, and shows its status and its form. Tests evaluate this function in pages, so it

@@ -1,11 +1,16 @@
 /** The hosting Worker replaces the Worker of the previous release, and is rolled back to it, in workerd. */
+import { cpSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { defineMachine } from '../../src/index.ts';
 import * as today from '../../src/node/index.ts';
 import { startWorker, workerEntry } from '../server/edge/hosting.ts';
 import { list, listBy } from '../server/edge/machines.ts';
 import type { List } from '../server/edge/pages.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
+import { extract, releasesSince } from './archives.ts';
 import { released, releasedEntry } from './released-code.ts';
+import { notesBy } from './server-groups.ts';
 
 const patient = { timeoutMs: 40_000 };
 
@@ -71,3 +76,20 @@ test("the released hosting Worker and today's continue each other's group, under
   await newcomer.barrier();
   expect(newcomer.state).toEqual(['before', 'updated', 'updated', 'rolled back', 'rolled back']);
 }, 120_000);
+
+test.each(releasesSince('03f91977'))(
+  'continues the group in the storage of a hosting Worker of %s',
+  async (release) => {
+    const folder = temporaryFolder();
+    extract(release, 'objects.br', folder);
+    const prepare = (data: string): void => cpSync(join(folder, 'data'), data, { recursive: true });
+    // The Worker's name is a part of the path of its objects.
+    const workerd = await startWorker(workerEntry(), { prepare, config: { name: 'counter' } });
+    const place = { invite: readFileSync(join(folder, 'invite'), 'utf8'), server: await workerd.address('/signaling') };
+    const page = await today.joinGroup({ ...place, machine: notesBy(defineMachine), storage: 'memory' });
+    onTestFinished(() => page.close());
+    await page.propose('today', patient);
+    expect(page.state).toEqual(['one', 'two', 'three', 'today']);
+  },
+  120_000,
+);

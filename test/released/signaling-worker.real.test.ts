@@ -1,29 +1,32 @@
 /** Today's signaling Worker opens the storage that the Worker of a release has written, in workerd. */
 import { once } from 'node:events';
-import { cpSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { appendFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { WebSocket } from 'ws';
+import { workerEntry } from '../server/edge/hosting.ts';
 import { Workerd } from '../server/edge/workerd.ts';
-import { temporaryFolder } from '../server/hosting/fixture.ts';
-import { unpackModules } from './released-package.ts';
+import { extract, type Release, releasesSince } from './archives.ts';
 
-/** The bindings of a Worker that was deployed with 0.6.0 or 0.7.0. */
+/** The bindings of a Worker that was deployed with 0.6.0 or 0.7.0. Its name is a part of the path of its objects. */
 const config = {
+  name: 'counter',
   durable_objects: { bindings: [{ name: 'SIGNALING', class_name: 'SignalingObject' }] },
   migrations: [{ tag: 'v1', new_sqlite_classes: ['SignalingObject'] }],
 };
 
-/** Starts a Worker that allows each address two connections per day. */
-function deploy(library: string, prepare: (data: string) => void): Promise<Workerd> {
-  const entry = join(temporaryFolder(), 'worker.js');
-  const lines = [
-    `import { signalingWorker } from ${JSON.stringify(library)};`,
-    'const signaling = signalingWorker({ limits: { maxDailyRequestsPerAddress: 4 } });',
-    'export const { SignalingObject } = signaling;',
-    'export default { fetch: signaling.fetch };',
-  ];
-  writeFileSync(entry, lines.join('\n'));
+/** Each release has counted one connection at noon of this day. */
+const recordedDay = Date.UTC(2027, 0, 4);
+
+/** Starts a Worker that allows each address two connections per day, in the afternoon of the recorded one. */
+function deployOn(release: Release): Promise<Workerd> {
+  const library = resolve('src/server/edge/signaling/index.ts');
+  const entry = workerEntry('{ limits: { maxDailyRequestsPerAddress: 4 } }', 'signalingWorker', library);
+  appendFileSync(
+    entry,
+    `\nconst { now } = Date; Date.now = () => now() + ${recordedDay + 13 * 3_600_000 - Date.now()};`,
+  );
+  const prepare = (data: string): void => extract(release, 'signaling.br', data);
   return Workerd.start({ entry, config, prepare, vars: { FLOTILLA_KEY: undefined } });
 }
 
@@ -35,17 +38,10 @@ async function firstMessage(workerd: Workerd): Promise<unknown> {
   return JSON.parse(data.toString());
 }
 
-test.each(['29316d1d', 'fece9267', 'f9bebdbc', '0f70c17e', '03f91977'] as const)(
+test.each(releasesSince('29316d1d'))(
   'continues the daily count of an address after an update from %s',
   async (release) => {
-    let stored = '';
-    const library = join(unpackModules(release), 'server/edge/signaling/index.js');
-    const released = await deploy(library, (data) => (stored = data));
-    expect(await firstMessage(released)).toMatchObject({ type: 'welcome' });
-    await released.kill();
-
-    const copy = (data: string): void => cpSync(stored, data, { recursive: true });
-    const today = await deploy(resolve('src/server/edge/signaling/index.ts'), copy);
+    const today = await deployOn(release);
     expect(await firstMessage(today)).toMatchObject({ type: 'welcome' });
     expect(await firstMessage(today)).toMatchObject({ code: 'address-full' });
   },

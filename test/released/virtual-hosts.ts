@@ -6,11 +6,10 @@ import { defineMachine } from '../../src/machine/reducer.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { wireMinor } from '../../src/transport/wire-minors.ts';
 import { hostId, keys, type Tabs } from '../host/tabs.ts';
-import { previous } from './archives.ts';
+import { previous, type RunnableRelease } from './archives.ts';
 import { importChunks, importPackage } from './released-package.ts';
 
-type VirtualRelease = '03f91977' | typeof previous;
-type BuildName = 'today' | VirtualRelease;
+type BuildName = 'today' | RunnableRelease;
 
 interface Build {
   readonly Host: typeof Host;
@@ -19,7 +18,7 @@ interface Build {
   readonly wireMinor: number;
 }
 
-async function load(release: VirtualRelease, minor: number): Promise<Build> {
+async function load(release: RunnableRelease, minor: number): Promise<Build> {
   const internals = await importChunks<Build & { readonly setSubtle: typeof setSubtle }>(
     release,
     'bindings',

@@ -6,6 +6,7 @@ import { RaftError } from '../../src/errors.ts';
 import { otherUserError } from '../../src/host/other-user.ts';
 import type { SomeGroup } from '../../src/sync/context.ts';
 import type { FormDraft, FormDraftOptions } from '../../src/sync/drafts/form-types.ts';
+import { decodeRow, encodeRow, rowIdOf } from '../../src/sync/drafts/form-rows.ts';
 import type { FormValues } from '../../src/sync/drafts/form-values.ts';
 import { formsOf } from '../../src/sync/tracker.ts';
 import {
@@ -265,3 +266,9 @@ test.each([true, false])(
     expect(remarkOf(tab) ?? '').not.toContain('may have been saved');
   },
 );
+
+test('the stored row of a form has no `time`, so that a tab of 0.9.0 cannot send it', () => {
+  const row = { id: rowIdOf({ id: 'draft' }), time: 5 };
+  expect(encodeRow(row)).not.toHaveProperty('time');
+  expect(decodeRow(encodeRow(row))).toMatchObject(row);
+});

@@ -23,9 +23,12 @@ describe.each(['today', 'released'] as const)('P54 after a user has worked in pa
   });
 });
 
-describe('P54 in the stores of 1.0.0-rc.1, which name no user', () => {
-  const scenes = readJson('03f91977', 'passed-browsers.br') as Readonly<Record<string, Scene>>;
+describe.each([
+  ['03f91977', false],
+  ['fbf8df9a', true],
+] as const)('P54 in the stores of %s (they name users: %s)', (release, namesUsers) => {
+  const scenes = readJson(release, 'passed-browsers.br') as Readonly<Record<string, Scene>>;
   test.each(Object.keys(storedStories))('%s', async (title) => {
-    expect((await runner.run({ seed: 1, title, scenes })).faults).toEqual([]);
+    expect((await runner.run({ seed: 1, title, scenes, namesUsers })).faults).toEqual([]);
   });
 });

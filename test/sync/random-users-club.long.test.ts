@@ -10,7 +10,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { cases, fullTier } from '../cases.ts';
-import { previous } from '../released/archives.ts';
+import { previous, type RunnableRelease } from '../released/archives.ts';
 import { unpackModules } from '../released/released-package.ts';
 import { bundleReleased } from './random-users/bundles.ts';
 import type { Run } from './random-users/club/worker.ts';
@@ -34,7 +34,7 @@ const { FIRST_SEED = '1', SEEDS = cases(40) } = process.env;
 const seeds = Array.from({ length: Number(SEEDS) }, (_, i) => Number(FIRST_SEED) + i);
 const isOnRelease = process.env.ON_RELEASE === '1';
 
-async function startRunner(release: '03f91977' | typeof previous): Promise<SeedRunner<Run>> {
+async function startRunner(release: RunnableRelease): Promise<SeedRunner<Run>> {
   const releasedPage = await bundleReleased(join(unpackModules(release), 'index.js'));
   return startSeedRunner(new URL('random-users/club/', import.meta.url), releasedPage);
 }

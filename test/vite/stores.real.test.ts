@@ -1,6 +1,6 @@
 /** The stores that `flotilla/vite` uses in the real dev server, preview server and Vitest. */
 import { execFile } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { createLogger, createServer as createVite, type InlineConfig, preview } from 'vite';
@@ -11,11 +11,10 @@ import { defineMachine, developmentMode, type GroupStatus } from '../../src/inde
 import { type FlotillaServer, getServer, type ServerOptions } from '../../src/server/index.ts';
 import { flotilla } from '../../src/vite/index.ts';
 import { visitor } from '../cli/server-process.ts';
-import { importPackage } from '../released/released-package.ts';
+import { extract } from '../released/archives.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 
 const repository = resolve('.');
-const released = await importPackage('e52f9690');
 
 const visits = {
   name: 'visits',
@@ -91,12 +90,8 @@ test('the dev and preview servers of a new project run together', async () => {
 });
 
 test('the preview keeps the data of 0.4.0, before and after development groups join it', async () => {
-  enterProject();
-  // The released plugin made this call for both commands.
-  const old = await released.createServer({ url: 'ws://localhost:4173/flotilla', keepVote: true });
-  const key = new URL(old.address()).hash;
-  await visit(old, 'previewed', released.defineMachine(visits));
-  await old.close();
+  extract('e52f9690', 'preview.br', enterProject());
+  const key = readFileSync('key', 'utf8');
 
   expect(await run('preview', ['previewed'])).toEqual([2]);
   expect(existsSync('flotilla-data/vite-preview')).toBe(false);

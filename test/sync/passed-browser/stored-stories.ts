@@ -1,14 +1,17 @@
-/** Today's pages continue the scenes that pages of 1.0.0-rc.1 have left. `test/released/README.md` describes those. */
+/** Today's pages continue the scenes that released pages have left. `test/released/README.md` describes those. */
 import assert from 'node:assert/strict';
 import type { Browsers, Scene, Site } from './site.ts';
 import { idOf, note, typedIn } from './stories.ts';
 
-type StoredStory = readonly [scene: string, play: (site: Site, browsers: Browsers, scene: Scene) => Promise<void>];
+/** Drafts and queued changes name their users since 1.0.0-rc.2. */
+type Facts = Scene & { readonly namesUsers: boolean };
+type StoredStory = readonly [scene: string, play: (site: Site, browsers: Browsers, facts: Facts) => Promise<void>];
 
 const ownLinkLeaves =
-  (draft: string): StoredStory[1] =>
-  async (site, { cy }, { link, ids }) => {
+  (ifNamed: string, otherwise = ifNamed): StoredStory[1] =>
+  async (site, { cy }, { link, ids, namesUsers }) => {
     const tab = await site.visit(cy, link);
+    const draft = namesUsers ? ifNamed : otherwise;
     assert.deepEqual([idOf(tab), typedIn(tab), await site.stores(cy, 'of Ben')], [ids.cy, draft, false]);
   };
 
@@ -39,7 +42,10 @@ export const storedStories: Readonly<Record<string, StoredStory>> = {
   ],
 
   'her own personal link keeps her draft on her first device': ['first device', ownLinkLeaves(note)],
-  'her own personal link deletes a draft on another device': ['other device', ownLinkLeaves('')],
+  'her own personal link keeps her draft on another device, if that names her': [
+    'other device',
+    ownLinkLeaves(note, ''),
+  ],
   "her own personal link deletes the draft of the browser's later user": ['later user', ownLinkLeaves('')],
 
   'her page restores her outbox and her draft': [
@@ -53,16 +59,19 @@ export const storedStories: Readonly<Record<string, StoredStory>> = {
     },
   ],
 
-  'the next user sends her queued change, but does not get her draft': [
+  'her queued change is kept from the next user, if it names her': [
     'queued',
-    async (site, browsers, { invite, ids }) => {
+    async (site, browsers, { invite, ids, namesUsers }) => {
       const ann = await site.visit(browsers.ann, invite);
       const ben = await site.visit(browsers.ben, invite);
       await ann.run(() => ann.group.users.remove(ids.cy));
       const tab = await site.visit(browsers.cy, await ben.run(() => ben.group.users.linkDevice()));
       await site.until('Ben', () => tab.group.me?.id === ids.ben && tab.group.pending.length === 0);
       await site.scheduler.sleep(3000);
-      assert.equal(JSON.stringify(ann.group.state.items), JSON.stringify([{ text: 'queued', by: ids.ben }]));
+      assert.equal(
+        JSON.stringify(ann.group.state.items),
+        JSON.stringify(namesUsers ? [] : [{ text: 'queued', by: ids.ben }]),
+      );
       // A tracker has seen the browser as hers, so even a draft without a name is hers.
       assert.equal(typedIn(tab), '');
       await tab.close();

@@ -12,7 +12,7 @@ import { stories } from './stories.ts';
 /** A story with the build of its user's pages, or a stored one with the recorded scenes. */
 export type Run = Seeded & { readonly title: string } & (
     | { readonly build: Build }
-    | { readonly scenes: Readonly<Record<string, Scene>> }
+    | { readonly scenes: Readonly<Record<string, Scene>>; readonly namesUsers: boolean }
   );
 
 /** @param shared the modules that the page's bundle imports, by path */
@@ -25,7 +25,7 @@ export function serveSeeds(shared: ReadonlyMap<string, object>): void {
       if ('build' in run) return (stories[run.title] ?? assert.fail(run.title))(site, run.build);
       const [name, story] = storedStories[run.title] ?? assert.fail(run.title);
       const scene = run.scenes[name] ?? assert.fail(name);
-      return story(site, await site.restore(scene), scene);
+      return story(site, await site.restore(scene), { ...scene, namesUsers: run.namesUsers });
     }
     return { journal: new Journal(scheduler), play };
   });
