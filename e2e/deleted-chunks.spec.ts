@@ -11,7 +11,7 @@ const cases = [
   {
     kind: 'a group',
     query: '',
-    refusals: { ...healthy, users: 'NOT_SUPPORTED', people: 'NOT_SUPPORTED', invites: 'NOT_SUPPORTED' },
+    refusals: { ...healthy, users: 'NOT_SUPPORTED', invites: 'NOT_SUPPORTED' },
     tier: '',
   },
   { kind: 'a group with access control', query: '?access-control', refusals: healthy, tier: ' @long' },
