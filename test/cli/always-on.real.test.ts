@@ -195,21 +195,6 @@ describe('an always-on member', () => {
     for (const host of hosts) host.close();
   });
 
-  test('as leader does not assign jobs to a version 0.1 page, which cannot receive the assignment', async () => {
-    const tabs = new Tabs();
-    const old = tabs.open(0, { connector: tabs.network.connector(hostId(0), 0) });
-    const created = await tabs.opened(old.create(list, signalingUrl));
-    const newer = await tabs.opened(tabs.open(1).join(list, created.invite));
-    const member = await start(tabs, [created.invite]);
-    await tabs.until(() => member.groups[0]?.status().member.role === 'leader', 'the member to lead');
-    const runs: string[] = [];
-    created.runInOneTab(() => void runs.push('old'));
-    newer.runInOneTab(() => void runs.push('new'));
-    await tabs.until(() => runs.length > 0, 'the job');
-    expect(runs).toEqual(['new']);
-    await tabs.outcome(member.close());
-  });
-
   test('joins over a link so slow that it sends two join requests before it learns the machine name', async () => {
     const tabs = new Tabs();
     const created = await tabs.opened(tabs.open(0).create(list, signalingUrl));

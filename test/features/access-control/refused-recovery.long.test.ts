@@ -581,10 +581,9 @@ test('P49 a member with newer data follows a recovery by personal link after 48 
 });
 
 test('a reader infers the rejection that a host of 1.0.0-rc.1 does not send', async () => {
-  const { club, ann, ben } = await recoverAsFormerOwner(await gather('1.0.0-rc.1', '1.0.0-rc.1'), 'reader');
-  await club.leave(ben);
-  ben.platform = 'browser';
-  await ben.open();
+  const { club, ann, ben } = await recoverAsFormerOwner(await gather('1.0.0-rc.2'), 'reader');
+  // The club's links run today's code, so two hosts of that release could not have set the scene.
+  ann.platform = '1.0.0-rc.1';
   await ann.open();
   await club.until(() => ben.group.split?.isSurvivor === false, 'the rejection', 20);
 });
