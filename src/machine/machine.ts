@@ -11,6 +11,8 @@ import type { Author, Role } from './author.ts';
 import { isReservedVersion, reservedVersionMessage } from './compatibility.ts';
 import { anyVersion, isVersion } from './log-command.ts';
 import type { Fingerprint, ReleaseClaim } from './releases/fingerprint.ts';
+import { currentSeal } from './rules-scope.ts';
+import type { GroupRegion, RunOptions, Seal } from './seal.ts';
 import type { DigestWork } from './state-digest.ts';
 
 /** The deterministic inputs of `apply` besides the state and the command. Identical on every member. */
@@ -43,9 +45,8 @@ export interface ApplyContext {
   /** The machine version that the group runs; never newer than this code. */
   readonly version: number;
   /**
-   * A deterministic random number generator, seeded only from `index` and `term`. Any user can foresee its numbers
-   * through the optimistic state, and different groups can get the same ones. For fresh numbers, draw them in the
-   * caller and put them into the command.
+   * A deterministic random number generator, seeded from `index`, `term` and the group's own seed. Any user can
+   * foresee its numbers through the optimistic state.
    */
   readonly random: Random;
   /** True for a scheduled command, which the machine's `due` has returned. Absent for a user's command. */
@@ -189,7 +190,15 @@ export interface MachineDefinition<State, Command, Result> {
   canDecode?(body: Uint8Array, version: number): boolean;
   /** Returns how a version is pinned. `fingerprint` tells the releases of two branches apart. @internal */
   pinningOf?(version: number, fingerprint?: Fingerprint | null): Pinning;
-  /** Returns whether a version after `from`, up to `to`, has the option `pinned`. @internal */
+  /**
+   * Returns the options that a seal records for a version; null if it records none. A machine without this method is
+   * never sealed.
+   * @internal
+   */
+  sealedOptionsOf?(version: number): RunOptions | null;
+  /** Returns a version's time zone and locale under the current seal; null if they are the host's. @internal */
+  regionOf?(version: number): GroupRegion | null;
+  /** Returns whether a version after `from`, up to `to`, is pinned. @internal */
   pinsUpgrade?(from: number, to: number, fingerprint?: Fingerprint | null): boolean;
   /** Decodes the result of a command. */
   decodeResult(value: Uint8Array): Result;
@@ -212,7 +221,7 @@ export interface MachineDefinition<State, Command, Result> {
   onEdit?(listener: () => void): () => void;
 }
 
-/** Whether a machine version has the option `pinned` itself, precedes a version that has it, or neither. */
+/** Whether a machine version is pinned itself, precedes a version that has `pinned: true`, or neither. */
 export type Pinning = 'own' | 'inherited' | 'none';
 
 /** One member's running instance of a state machine. */
@@ -323,14 +332,14 @@ export const validateMachine: Validator = validator('the result of defineMachine
 /** The fields of `ApplyContext` that come from a command's log entry: all except `version` and `random`. */
 export type LogPosition = Omit<ApplyContext, 'version' | 'random'>;
 
-/** Returns the seed of `context.random` for the command at this log index and term. */
-export function randomSeedAt(index: Index, term: Term): number {
-  return index ^ Math.imul(term, 0x9e3779b9);
+/** Returns the seed of `context.random` for the command at this log index and term. It is a stored format. */
+export function randomSeedAt(index: Index, term: Term, seal: Pick<Seal, 'seed'> | null): readonly number[] {
+  return [index ^ Math.imul(term, 0x9e3779b9), ...(seal?.seed ?? [])];
 }
 
-/** Returns the deterministic random number generator for the command at this log index and term. */
+/** Returns the random number generator for the command at this log index and term, under the current seal. */
 export function randomAt(index: Index, term: Term): Random {
-  return seededRandom(randomSeedAt(index, term));
+  return seededRandom(...randomSeedAt(index, term, currentSeal() ?? null));
 }
 
 /** The `ApplyContext` of a committed command. `random` is created lazily, because most commands do not use it. */

@@ -15,6 +15,8 @@ import {
   randomAt,
 } from './machine.ts';
 import { isPinFailure } from './pinning.ts';
+import { withSeal } from './rules-scope.ts';
+import type { Seal } from './seal.ts';
 
 export interface PreviewedCommand {
   /** Null if the machine could not run the command. */
@@ -40,6 +42,7 @@ export class OptimisticPreview<State> {
   #time: number | null;
   /** True if this preview has upgraded its copy of the machine to a version that the group does not run yet. */
   #isAhead = false;
+  readonly seal: Seal | null;
 
   /**
    * Creates a preview that starts from the committed state.
@@ -52,7 +55,9 @@ export class OptimisticPreview<State> {
     instance: MachineInstance<State, unknown>,
     version: number | null,
     time: number | null,
+    seal: Seal | null,
   ) {
+    this.seal = seal;
     this.#definition = definition;
     this.#instance = instance;
     this.#version = version;
@@ -60,7 +65,7 @@ export class OptimisticPreview<State> {
   }
 
   get state(): State {
-    return this.#instance.state;
+    return withSeal(this.seal, () => this.#instance.state);
   }
 
   /**
@@ -69,6 +74,10 @@ export class OptimisticPreview<State> {
    * @param isClockDoubtful whether `wallTime` may be far off, so that a rejection that has read it predicts nothing
    */
   apply(bytes: Uint8Array, position: LogPosition, isClockDoubtful = false): PreviewedCommand {
+    return withSeal(this.seal, () => this.#apply(bytes, position, isClockDoubtful));
+  }
+
+  #apply(bytes: Uint8Array, position: LogPosition, isClockDoubtful: boolean): PreviewedCommand {
     const payload = decodePayload(bytes);
     if (payload.kind !== 'command') return notPreviewed;
     const converted = this.#convert(bytes, payload.version);
@@ -135,7 +144,7 @@ export class OptimisticPreview<State> {
 
   #upgradeTo(version: number): boolean {
     try {
-      this.#instance.upgrade(version);
+      withSeal(this.seal, () => this.#instance.upgrade(version));
     } catch {
       return false;
     }

@@ -5,11 +5,12 @@
 /* oxlint-disable no-restricted-globals, no-restricted-properties -- this file replaces the clock and `Math.random` */
 import { type Random, seededRandom } from '../core/random.ts';
 import { RaftError } from '../errors.ts';
-import type { ApplyContext, MachineDefinition } from './machine.ts';
+import { type ApplyContext, type MachineDefinition, randomSeedAt } from './machine.ts';
 import { taggedRelease } from './releases/fingerprint.ts';
+import { currentSeal } from './rules-scope.ts';
 
 /** Read only on demand, because a prediction that reads `wallTime` must be computed again at the commit. */
-type Source = Pick<ApplyContext, 'index' | 'wallTime'>;
+type Source = Pick<ApplyContext, 'index' | 'term' | 'wallTime'>;
 
 let current: { readonly source: Source; random?: Random } | null = null;
 /** Counts the readings of the pinned clock and random numbers. */
@@ -27,13 +28,22 @@ function now(): number {
   return current.source.wallTime;
 }
 
-/** The seed and the arithmetic are a stored format: a change would alter the results of existing logs. */
+/**
+ * Returns a stream of its own, so that a package's draws do not move `context.random`. Under a seal, it does not depend
+ * on the entry's time, which no prediction can know.
+ */
+function streamOf(source: Source): Random {
+  const seal = currentSeal();
+  if (seal) return seededRandom(...randomSeedAt(source.index, source.term, seal).map((word) => ~word));
+  const { index, wallTime } = source;
+  return seededRandom(~index, wallTime, Math.floor(wallTime / 2 ** 32));
+}
+
+/** The seeds and the arithmetic are a stored format: a change would alter the results of existing logs. */
 function random(): number {
   if (current === null) return Math.random();
   readings++;
-  const { index, wallTime } = current.source;
-  // A stream of its own, so that a package's draws do not move `context.random`.
-  const stream = (current.random ??= seededRandom(~index, wallTime, Math.floor(wallTime / 2 ** 32)));
+  const stream = (current.random ??= streamOf(current.source));
   return (stream.below(2 ** 26) * 2 ** 27 + stream.below(2 ** 27)) / 2 ** 53;
 }
 

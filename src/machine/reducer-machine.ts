@@ -47,9 +47,11 @@ import {
   encodeBounded,
   sizeOf,
 } from './plain-data.ts';
-import { utcRegion, withRegion } from './region.ts';
+import { utcRegion, withGroupRegion, withRegion } from './region.ts';
 import { isEmptyTag, isFingerprint, type ReleaseClaim, taggedRelease } from './releases/fingerprint.ts';
+import { asRules, currentSeal, optionsOf, type ScopedRules } from './rules-scope.ts';
 import { encodeDue } from './schedule.ts';
+import type { GroupRegion, RunOptions } from './seal.ts';
 import { sectionsOf, StateReader } from './state-chunks.ts';
 import { type DigestWork, StateHasher } from './state-digest.ts';
 import { validateSchema, parse, parseUnchanged } from './schema.ts';
@@ -64,6 +66,7 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
   readonly hasDue: MachineDefinition<State, Command, Result>['hasDue'];
   readonly #options: AnyOptions<State, Command, Result>;
   readonly #previous: Reducer<unknown, unknown, unknown> | null;
+  readonly #rules: ScopedRules;
   /**
    * Makes the output of this version's code canonical. It accepts the tables of another copy of Flotilla only if the
    * definition itself mixes copies. Releases before 0.5 refuse such a definition, and in any other machine reject a
@@ -90,9 +93,6 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
     if (previous === undefined && options.revertCommand !== undefined) {
       throw invalid(`\`revertCommand\` of the machine ${name} needs \`previous\`, which applies the reverted commands`);
     }
-    if (options.utc === true && options.pinned !== true) {
-      throw invalid(`\`utc\` of the machine ${name} needs \`pinned: true\``);
-    }
     if (may !== undefined) {
       this.hasPeople = (running) => running >= version || previous?.hasPeople?.(running) === true;
     } else if (previous?.hasPeople !== undefined) {
@@ -109,6 +109,7 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
     this.name = name;
     this.version = version;
     this.#options = options;
+    this.#rules = scopedRules(version, options);
     this.#previous = previous === undefined ? null : Reducer.adopt(previous);
     const mixesCopies = isAdopted || this.#previous?.canonical === canonicalMixed;
     const accepted = mixesCopies ? null : tryCanonical(initial);
@@ -129,41 +130,54 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
 
   get may(): May<State, Command> | undefined {
     const { may } = this.#options;
-    return typeof may === 'function' && this.isUtc ? (...given) => this.inRegion(() => may(...given)) : may;
+    return typeof may === 'function' ? (...given) => this.inRegion(() => may(...given)) : may;
   }
 
   apply(state: State, command: Command, context: ApplyContext): Applied<State, Result> {
     const apply = (): Applied<State, Result> => this.inRegion(() => this.#options.apply(state, command, context));
-    // A test can call the reducer without a context, or with a part of one.
-    return this.isPinned && 'wallTime' in Object(context) ? withPins(context, apply) : apply();
+    // A test can call the reducer outside any group, and without a context or with a part of one.
+    const { pinned } = currentSeal() === undefined ? this.#rules.sealed : optionsOf(this.#rules);
+    return pinned && 'wallTime' in Object(context) ? withPins(context, apply) : apply();
   }
 
   get isUtc(): boolean {
     return this.#options.utc === true;
   }
 
-  /**
-   * Runs code of this version, in UTC if it has that option. The action must not run the code of another version,
-   * because the option is not inherited.
-   */
+  /** Runs code of this version in its time zone and locale. The action must not run the code of another version. */
   inRegion<Value>(action: () => Value): Value {
-    return this.isUtc ? withRegion(utcRegion, action) : action();
+    return asRules(this.#rules, action, enterRegion);
   }
 
-  get isPinned(): boolean {
+  get pinsEarlier(): boolean {
     return this.#options.pinned === true;
+  }
+
+  get #isPinned(): boolean {
+    return optionsOf(this.#rules).pinned;
+  }
+
+  regionOf(version: number): GroupRegion | null {
+    const { region } = optionsOf(this.forProposals(version).#rules);
+    const source = { group: currentSeal(), utc: utcRegion, own: null }[region];
+    return source ? { timeZone: source.timeZone, locale: source.locale } : null;
+  }
+
+  sealedOptionsOf(version: number): RunOptions | null {
+    const machine = this.forProposals(version);
+    return machine.version === version ? machine.#rules.sealed : null;
   }
 
   pinningOf(version: number): Pinning {
     const previous = this.#previous;
-    if (previous === null || previous.version < version) return this.isPinned ? 'own' : 'none';
+    if (previous === null || previous.version < version) return this.#isPinned ? 'own' : 'none';
     const earlier = previous.pinningOf(version);
-    return earlier === 'none' && this.isPinned ? 'inherited' : earlier;
+    return earlier === 'none' && this.pinsEarlier ? 'inherited' : earlier;
   }
 
   pinsUpgrade(from: number, to: number): boolean {
     const target = this.forProposals(to);
-    return target.version > from && (target.isPinned || target.#previous?.pinsUpgrade(from, to) === true);
+    return target.version > from && (target.#isPinned || target.#previous?.pinsUpgrade(from, to) === true);
   }
 
   get hasSchema(): boolean {
@@ -178,7 +192,7 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
     const due = this.inRegion(() => this.#options.due?.(state, version));
     const encoded = (): Due<Uint8Array> | null => encodeDue<unknown>(due, (command) => this.encode(command));
     // Every member runs the schema on this command before it has an entry, so the clock shows its due time.
-    return due && this.isPinned ? withPins({ index: 0, wallTime: due.at }, encoded) : encoded();
+    return due && this.#isPinned ? withPins({ index: 0, term: 0, wallTime: due.at }, encoded) : encoded();
   }
 
   validate(command: unknown): Command {
@@ -319,6 +333,24 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
   }
 }
 
+function enterRegion<Value>({ region }: RunOptions, action: () => Value): Value {
+  if (region === 'utc') return withRegion(utcRegion, action);
+  const seal = currentSeal();
+  return region === 'group' && seal ? withGroupRegion(seal, action) : action();
+}
+
+function scopedRules(
+  version: number,
+  { pinned, utc }: Pick<AnyOptions<never, never, never>, 'pinned' | 'utc'>,
+): ScopedRules {
+  const chosen = utc ? 'utc' : 'own';
+  return {
+    version,
+    sealed: { pinned: pinned ?? true, region: utc === undefined ? 'group' : chosen },
+    unsealed: { pinned: pinned ?? utc === true, region: chosen },
+  };
+}
+
 /** Returns the canonical form of a state, or null if `canonical` refuses it. */
 function tryCanonical<State>(state: State): { readonly state: State } | null {
   try {
@@ -374,8 +406,8 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
 
   apply(body: Uint8Array, context: ApplyContext): CommandResult<Result> {
     const pinning = this.#newest.pinningOf(this.form);
-    if (pinning === 'none') return this.#applyChecked(body, context);
     const apply = (): CommandResult<Result> => this.#running.inRegion(() => this.#applyChecked(body, context));
+    if (pinning === 'none') return apply();
     if (pinning === 'own') return withPins(context, apply);
     return withInheritedPins(context, apply, () => this.fork().#apply(body, copyContext(context)));
   }

@@ -7,6 +7,7 @@
 import { replace } from './pinning.ts';
 import { dateArguments, localDateMethods, parseAtOffset } from './regional-date.ts';
 import { intlArguments, intlServices, localeMethods } from './regional-intl.ts';
+import { type GroupRegion, isRegionName } from './seal.ts';
 
 /** A time zone without summer time, and a locale. */
 export interface Region {
@@ -102,6 +103,23 @@ function install(restorers: (() => void)[]): void {
   put([globalThis, 'Date', regionalDate]);
   // Libraries that clone or compare values recognize a date by `value.constructor === Date`.
   restorers.push(replace(Date.prototype, 'constructor', Date));
+}
+
+/** Returns this computer's time zone and locale. A zone that `Intl` reports but does not accept becomes UTC. */
+export function hostRegion(): GroupRegion {
+  const { timeZone, locale } = new Intl.DateTimeFormat().resolvedOptions();
+  const named = { locale: isRegionName(locale) ? locale : utcRegion.locale };
+  try {
+    const accepted = new Intl.DateTimeFormat('en-US', { timeZone }).resolvedOptions();
+    return { ...named, timeZone: accepted.timeZone };
+  } catch {
+    return { ...named, timeZone: utcRegion.timeZone };
+  }
+}
+
+/** Runs a synchronous action for a group whose rules have this time zone and locale. */
+export function withGroupRegion<Value>(_region: GroupRegion, action: () => Value): Value {
+  return action();
 }
 
 /**

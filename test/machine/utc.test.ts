@@ -51,7 +51,7 @@ describe('withRegion', () => {
 
   test('composes with pins in either order', () => {
     const before = globals();
-    const source = { index: 1, wallTime: 0 };
+    const source = { index: 1, term: 1, wallTime: 0 };
     const read = () => [Date(), new Date().getHours(), new Date(1970, 0).getTime(), new Date().constructor === Date];
     const expected = ['Thu Jan 01 1970 00:00:00 GMT+0000 (Coordinated Universal Time)', 0, 0, true];
     expect(withPins(source, () => withRegion(utcRegion, read))).toEqual(expected);
@@ -141,7 +141,6 @@ describe('a machine with `utc`', () => {
   });
 
   test.each([
-    ['without `pinned`', { utc: true }, 'needs `pinned: true`'],
     ['with a value that is not a boolean', { pinned: true, utc: 'yes' as never }, 'utc'],
     ['without its predecessor', { ...inUtc, version: 2 }, '`previous` must be version 1'],
     ['after a gap', { ...inUtc, version: 3, previous: defineMachine(rules) }, '`previous` must be version 2'],

@@ -10,6 +10,7 @@ import type { Conversion } from '../command-conversion.ts';
 import { releaseRequired } from '../group-version.ts';
 import type { ApplyContext, MachineDefinition, MachineInstance, Pinning, Restorer } from '../machine.ts';
 import { decodeBounded } from '../plain-data.ts';
+import type { GroupRegion, RunOptions } from '../seal.ts';
 import { type Fingerprint, firstReleaseVersion, hasTag, isEmptyTag, taggedRelease, withoutTag } from './fingerprint.ts';
 import { type Line, ReleaseInstance } from './release-instance.ts';
 import { Release, type Rules, type Step } from './release.ts';
@@ -87,6 +88,14 @@ export class ReleaseMachine implements Line {
 
   pinningOf(version: number, fingerprint?: Fingerprint | null): Pinning {
     return this.head.pinningOf(this.#named(version, fingerprint), version);
+  }
+
+  regionOf(version: number): GroupRegion | null {
+    return this.#nearest(version).rules.regionOf?.(version) ?? null;
+  }
+
+  sealedOptionsOf(version: number): RunOptions | null {
+    return this.resolve(version)?.rules.sealedOptionsOf?.(version) ?? null;
   }
 
   pinsUpgrade(from: number, to: number, fingerprint?: Fingerprint | null): boolean {

@@ -14,8 +14,9 @@ import { type Fingerprint, tagOf, withoutTag, withTag } from './fingerprint.ts';
 /** The reducer of one release, without predecessors; or the adopted machine, with its chain of them. */
 export interface Rules extends MachineDefinition<unknown, unknown, unknown> {
   readonly hasSchema: boolean;
-  readonly isPinned: boolean;
-  /** Runs code of this release, in UTC if it has that option. */
+  /** Whether it has `pinned: true`, which also covers the unsealed commands of its ancestors. */
+  readonly pinsEarlier: boolean;
+  /** Runs code of this release in its time zone and locale. */
   inRegion<Value>(action: () => Value): Value;
   /** Returns a state in canonical form. Throws unless it is plain data. */
   canonical(state: unknown): unknown;
@@ -84,7 +85,7 @@ export class Release {
     if (pinning !== 'none') return pinning;
     let inherits = this.#inheritsPins.get(ancestor);
     if (inherits === undefined) {
-      inherits = [...this.ancestry.values()].some((later) => later.rules.isPinned && later.descendsFrom(ancestor));
+      inherits = [...this.ancestry.values()].some((later) => later.rules.pinsEarlier && later.descendsFrom(ancestor));
       this.#inheritsPins.set(ancestor, inherits);
     }
     return inherits ? 'inherited' : 'none';

@@ -32,7 +32,8 @@ export function formatReducerTest(test: ReducerTest): string {
   const imports = new Set(test.usesRandom ? ["import { seededRandom } from 'flotilla/core';"] : []);
   const steps = test.commands.flatMap((logged) => {
     const fields = fieldsOf(contextOf(logged), imports);
-    if (test.usesRandom) fields.push(`random: seededRandom(${randomSeedAt(logged.index, logged.term)})`);
+    if (test.usesRandom)
+      fields.push(`random: seededRandom(${randomSeedAt(logged.index, logged.term, null).join(', ')})`);
     return [`    [${literal(logged.command, imports)},`, `      { ${fields.join(', ')} }],`];
   });
   const start = test.isFromInitial ? 'machine.initial' : literal(test.start, imports);
