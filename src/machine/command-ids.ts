@@ -4,6 +4,7 @@
  */
 import type { Entry } from '../core/types.ts';
 import { decodeLogCommand, isCommand, type LogCommand, type SessionId } from './log-command.ts';
+import { isSealSession } from './seal-entries.ts';
 
 /** Decodes the proposal in an entry. Returns null if it has none, or is malformed. */
 export function proposalIn({ kind, data }: Entry): LogCommand | null {
@@ -34,6 +35,7 @@ export function missingIds({ sessions, entries }: History, lastOf: (session: Ses
   }
   const ids: string[] = [];
   for (const [session, end] of ends) {
+    if (isSealSession(session)) continue;
     let first = lastOf(session as SessionId) + 1;
     const gaps = [...(operations.get(session) ?? [])].filter((sequence) => sequence >= first && sequence <= end);
     for (const gap of [...gaps.sort((one, other) => one - other), end + 1]) {

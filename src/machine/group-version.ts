@@ -74,6 +74,12 @@ export function upgradeTooEarly(version: number, why: string): RaftError {
 export const isUpgradeTooEarly = (message: string): boolean =>
   /^cannot upgrade to machine version \d+ until a majority of the voters runs it: /.test(message);
 
+/** Returns the version limit in the stored rejection of an upgrade that was too early; null for any other reason. */
+export function supportedVersionIn(reason: string): number | null {
+  const limit = /until a majority of the voters runs it: a majority supports only version (\d+)$/.exec(reason)?.[1];
+  return limit === undefined ? null : Number(limit);
+}
+
 /** Creates the error for a state that the machine's `migrate` function failed to convert. */
 export function migrationFailed(from: number, to: number, cause: unknown): RaftError {
   const problem = `the state cannot be migrated from version ${from} of the machine to ${to} (${reasonOf(cause)})`;

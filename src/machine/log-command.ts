@@ -182,8 +182,8 @@ export type DecodedPayload =
   | { readonly kind: 'command'; readonly version: number; readonly body: Uint8Array }
   /** An operation that the library applies instead of the machine (`access-control/table/operations.ts`). */
   | { readonly kind: 'access-control'; readonly version: number; readonly body: Uint8Array }
-  /** Upgrades the group to this machine version. */
-  | { readonly kind: 'upgrade'; readonly version: number };
+  /** Upgrades the group to this machine version. With encoded `SealTerms`, it also seals it (`seal-entries.ts`). */
+  | { readonly kind: 'upgrade'; readonly version: number; readonly terms?: Uint8Array };
 
 /** The size of a payload's header: one byte for the kind and two for the machine version. */
 const headerBytes = 3;
@@ -214,7 +214,7 @@ function allocate(length: number): Uint8Array {
 }
 
 export function encodePayload(payload: DecodedPayload): Uint8Array {
-  const body = payload.kind === 'upgrade' ? null : payload.body;
+  const body = payload.kind === 'upgrade' ? (payload.terms ?? null) : payload.body;
   const bytes = allocate(headerBytes + (body?.length ?? 0));
   bytes[0] = codes[payload.kind];
   bytes[1] = payload.version >> 8;
@@ -244,7 +244,8 @@ export function encodeMinimum(copies: number): Uint8Array {
 /** Returns whether a payload, which may be signed, sets `minDurableCopies`. */
 export function setsMinimum(payload: Uint8Array): boolean {
   const at = payload[0] === signedMarker ? 1 + proofBytes : 0;
-  return payload[at] === codes.upgrade && isReservedVersion(versionAt(payload, at + 1));
+  const isBare = payload[at] === codes.upgrade && payload.length === at + headerBytes;
+  return isBare && isReservedVersion(versionAt(payload, at + 1));
 }
 
 function versionAt(bytes: Uint8Array, at: number): number {
@@ -271,7 +272,7 @@ export function decodePayload(bytes: Uint8Array, start = 0): DecodedPayload {
   if (code === codes.command || code === codes['access-control']) {
     return { kind: code === codes.command ? 'command' : 'access-control', version, body: bodyAt(bytes, start) };
   }
-  if (code === codes.upgrade && length === 0) return { kind: 'upgrade', version };
+  if (code === codes.upgrade) return { kind: 'upgrade', version, ...(length > 0 && { terms: bodyAt(bytes, start) }) };
   throw new RangeError(`malformed command payload of kind ${code}`);
 }
 

@@ -37,7 +37,10 @@ describe.each(['built-in', 'custom'])('a copy in a %s database', (kind) => {
     const storage = database.storage(copy.group);
     await loadFrom(storage);
     const fields = { time: 0, version: 1, form: 1, minimum: null, dueSince: null, streak: null };
-    const header = encodeSnapshotHeader({ ...fields, policy: table?.encode() ?? null }, { erasedAt: 5 });
+    const header = encodeSnapshotHeader(
+      { ...fields, sealing: { kind: 'open' }, policy: table?.encode() ?? null },
+      { erasedAt: 5 },
+    );
     const data = Uint8Array.from([...splitIntoChunks([header], recordBytes)].flatMap((chunk) => [...chunk]));
     const snapshot = table && { ...start, id: 'snapshot', bytes: data.length, checksum: crc32c(data) };
     if (snapshot !== null) await resultOf((done) => storage.stage({ snapshot, offset: 0, data }, done));
