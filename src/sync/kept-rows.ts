@@ -44,7 +44,7 @@ export function blockingError({ group }: SyncContext): RaftError | null {
 export function payloadOf({ group }: SyncContext, command: unknown): Uint8Array | undefined {
   try {
     // IndexedDB would store the whole pooled buffer of a view, with other commands in it.
-    return encodeCommand(group.control.machine, command).slice();
+    return group.control.underSeal(() => encodeCommand(group.control.machine, command)).slice();
   } catch {
     return undefined;
   }
@@ -55,8 +55,10 @@ export function commandOf({ group }: SyncContext, { payload }: KeptRow): Readabl
   const { machine } = group.control;
   if (payload === undefined) return null;
   try {
-    const converted = convertPayload(machine, payload, machine.version);
-    return converted instanceof RaftError ? null : decodeCommand(machine, converted);
+    return group.control.underSeal(() => {
+      const converted = convertPayload(machine, payload, machine.version);
+      return converted instanceof RaftError ? null : decodeCommand(machine, converted);
+    });
   } catch {
     return null;
   }
@@ -73,7 +75,9 @@ export function describeRow(context: SyncContext, row: KeptRow): string | undefi
   if (row.review?.text !== undefined) return row.review.text;
   const readable = commandOf(context, row);
   if (readable !== null) return describeCommand(context, readable.command);
-  const raw = row.payload && decodeCommand(context.group.control.machine, row.payload);
+  const { control } = context.group;
+  const { payload } = row;
+  const raw = payload && control.underSeal(() => decodeCommand(control.machine, payload));
   return raw ? describeUnchecked(context, raw.command) : undefined;
 }
 

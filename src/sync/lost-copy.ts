@@ -134,7 +134,9 @@ export class LostCopy {
   /** Leaves out the version, so that a new release does not offer a sent change again. */
   #digestOf(command: unknown): number {
     try {
-      return crc32c(bodyAt(encodeCommand(this.#context.group.control.machine, command), 0));
+      const { control } = this.#context.group;
+      const payload = control.underSeal(() => encodeCommand(control.machine, command));
+      return crc32c(bodyAt(payload, 0));
     } catch {
       // The schema refuses the command, which the user learns on adding it.
       return 0;

@@ -51,7 +51,7 @@ function originsOf(
     ({ proposer }) => proposer !== null && hostOf(proposer) === local.platform.database.host,
   );
   const sessions = new Set<string>(fromHere.map(({ session }) => session));
-  return lostCommands(local.machine, copy, entries).map(({ entry }) => {
+  return lostCommands(local, copy, entries).map(({ entry }) => {
     const head = decodeHeader(entry.data);
     return {
       author: verified.authors.get(entry.index) ?? null,

@@ -3,6 +3,7 @@ import { decodeBounded } from '../../machine/plain-data.ts';
 import { developmentName } from '../../machine/development-name.ts';
 import type { ApplyContext, Pinning, Restorer } from '../../machine/machine.ts';
 import type { Applied, ReducerMachine } from '../../machine/reducer.ts';
+import type { GroupRegion } from '../../machine/seal.ts';
 import { type AnyDefinition, type AnyInstance, Edition } from './edition.ts';
 import { FirstOutcomes } from './first-outcomes.ts';
 import { append, type Journal, readStep } from './journal.ts';
@@ -25,6 +26,8 @@ export class EditableMachine implements AnyDefinition {
   readonly hasPeople: AnyDefinition['hasPeople'];
   /** Present for a reducer, as in `ReducerMachine`. */
   declare readonly apply?: (state: unknown, command: unknown, context: ApplyContext) => Applied<unknown, unknown>;
+  /** Present for a reducer. The seal records no options, so that an edit can change them too. */
+  declare readonly sealedOptionsOf?: () => null;
   readonly #listeners = new Set<() => void>();
   readonly #outcomes: FirstOutcomes;
   #edition: Edition;
@@ -37,6 +40,7 @@ export class EditableMachine implements AnyDefinition {
     this.#edition = new Edition(code, this.#outcomes);
     if ('apply' in code) {
       this.apply = (...given) => (this.#code as ReducerMachine<unknown, unknown, unknown>).apply(...given);
+      this.sealedOptionsOf = () => null;
     }
   }
 
@@ -84,6 +88,10 @@ export class EditableMachine implements AnyDefinition {
 
   pinningOf(version: number): Pinning {
     return this.#code.pinningOf?.(version) ?? 'none';
+  }
+
+  regionOf(version: number): GroupRegion | null {
+    return this.#code.regionOf?.(version) ?? null;
   }
 
   pinsUpgrade(from: number, to: number): boolean {

@@ -8,10 +8,12 @@ import { decode, encode } from '../../encoding/msgpack.ts';
 import type { PersonId } from '../../ids.ts';
 import { dueContext } from '../../machine/due-entries.ts';
 import type { ApplyContext } from '../../machine/machine.ts';
+import { decodeSeal, encodeSeal, type Seal } from '../../machine/seal.ts';
 
 /** One input of a machine. A journal starts with `create`. */
 export type Step =
   | { readonly kind: 'create' | 'upgrade'; readonly version: number }
+  | { readonly kind: 'seal'; readonly seal: Seal }
   /** A due entry has `context.isDue` and an empty body, because its command depends on the code. */
   | { readonly kind: 'command'; readonly body: Uint8Array; readonly context: Omit<ApplyContext, 'random'> };
 
@@ -20,10 +22,16 @@ export interface Journal {
   readonly step: Step;
   readonly before: Journal | null;
   readonly length: number;
+  readonly isSealed: boolean;
 }
 
 export function append(before: Journal | null, step: Step): Journal {
-  return { step, before, length: (before?.length ?? 0) + 1 };
+  return {
+    step,
+    before,
+    length: (before?.length ?? 0) + 1,
+    isSealed: step.kind === 'seal' || before?.isSealed === true,
+  };
 }
 
 /** Returns the steps, oldest first. */
@@ -41,12 +49,13 @@ export function* sectionsOf(journal: Journal): Generator<Uint8Array> {
       const by = author === undefined ? [] : [author.id, author.role];
       yield encode([isDue ? 'due' : step.kind, version, step.body, index, term, time, wallTime, proposer, ...by]);
     } else {
-      yield encode([step.kind, step.version]);
+      yield encode([step.kind, step.kind === 'seal' ? encodeSeal(step.seal) : step.version]);
     }
   }
 }
 
-const isKind = (text: string): text is Step['kind'] | 'due' => ['create', 'upgrade', 'command', 'due'].includes(text);
+const isKind = (text: string): text is Step['kind'] | 'due' =>
+  ['create', 'upgrade', 'seal', 'command', 'due'].includes(text);
 const isText = (text: string): text is string => text !== '';
 
 /**
@@ -56,6 +65,7 @@ const isText = (text: string): text is string => text !== '';
 export function readStep(section: Uint8Array): Step {
   const fields = new FieldReader(decode(section, 1));
   const kind = fields.text(isKind);
+  if (kind === 'seal') return { kind, seal: decodeSeal(fields.bytes()) };
   const version = fields.integer(1);
   if (kind === 'create' || kind === 'upgrade') return { kind, version };
   const body = new Uint8Array(fields.bytes());

@@ -2,9 +2,11 @@
 import type { RaftError } from '../../errors.ts';
 import { isExhaustion, reasonOf } from '../../machine/committed-command.ts';
 import { type ApplyContext, type CommandResult, copyContext, type DueSource } from '../../machine/machine.ts';
+import { currentSeal, withSeal } from '../../machine/rules-scope.ts';
 import { Schedule } from '../../machine/schedule.ts';
+import type { Seal } from '../../machine/seal.ts';
 import type { AnyInstance, Edition } from './edition.ts';
-import { append, type Journal, sectionsOf, stepsOf } from './journal.ts';
+import { append, type Journal, sectionsOf, type Step, stepsOf } from './journal.ts';
 
 /** The length of a journal from which a replay is slow enough for a warning. */
 const longJournal = 100_000;
@@ -25,6 +27,11 @@ const derivedFrom = (edition: Edition, instance: AnyInstance): Derived => ({
 function upgrade(derived: Derived, version: number): void {
   derived.instance.upgrade(version);
   derived.schedule = new Schedule(derived.instance);
+}
+
+/** `due` may give another time in the group's zone. */
+function reschedule(derived: Derived): void {
+  derived.schedule = new Schedule(derived.instance, derived.schedule.streak);
 }
 
 /** Applies a journaled command. For a due entry, applies whatever the current code has due at that time. */
@@ -72,26 +79,48 @@ export class ReplayingInstance implements AnyInstance {
     const [first, ...steps] = stepsOf(this.#journal);
     const instance = edition.code.create(first?.kind === 'create' ? first.version : edition.code.version);
     const derived = derivedFrom(edition, instance);
+    let seal: Seal | null = null;
     for (const step of steps) {
-      try {
-        if (step.kind === 'command') replayCommand(derived, step.body, copyContext(step.context), this.#isFork);
-        else upgrade(derived, step.version);
-      } catch (cause) {
-        if (step.kind !== 'command' && !this.#isFork) edition.skipped(`the upgrade to version ${step.version}`, cause);
+      if (step.kind === 'seal') {
+        seal = step.seal;
+        reschedule(derived);
+      } else {
+        withSeal(seal, () => this.#replayStep(derived, step));
       }
+    }
+    return derived;
+  }
+
+  #replayStep(derived: Derived, step: Exclude<Step, { kind: 'seal' }>): void {
+    try {
+      if (step.kind === 'command') replayCommand(derived, step.body, copyContext(step.context), this.#isFork);
+      else upgrade(derived, step.version);
+    } catch (cause) {
+      if (step.kind === 'command' || this.#isFork) return;
+      derived.edition.skipped(`the upgrade to version ${step.version}`, cause);
+    }
+  }
+
+  /** Like `#current`, before the rules run. Journals the group's seal if they run under it for the first time. */
+  #sealed(): Derived {
+    const derived = this.#current();
+    const seal = currentSeal();
+    if (seal && !this.#journal.isSealed) {
+      this.#journal = append(this.#journal, { kind: 'seal', seal });
+      reschedule(derived);
     }
     return derived;
   }
 
   readonly schedule: DueSource = {
     next: (version) => {
-      const { edition, schedule } = this.#current();
+      const { edition, schedule } = this.#sealed();
       const next = schedule.next(version);
       if (next.kind === 'failed') edition.warn('due', `reports DUE_FAILED: ${next.error.message}`);
       return next;
     },
     take: (context) => {
-      const { schedule } = this.#current();
+      const { schedule } = this.#sealed();
       // An entry without effect is journaled too: other code may have something due at its time.
       this.#journal = append(this.#journal, { kind: 'command', body: new Uint8Array(0), context });
       return schedule.next(context.version).kind === 'failed' ? null : schedule.take(context);
@@ -112,7 +141,7 @@ export class ReplayingInstance implements AnyInstance {
   }
 
   apply(body: Uint8Array, given: ApplyContext): CommandResult<unknown> {
-    const { edition, instance, schedule } = this.#current();
+    const { edition, instance, schedule } = this.#sealed();
     const context = copyContext(given);
     if (!context.isDue) {
       // A rejected command is journaled too: other code may accept it, on another member or after the next edit.
@@ -136,6 +165,8 @@ export class ReplayingInstance implements AnyInstance {
 
   upgrade(version: number): void {
     upgrade(this.#current(), version);
+    // An upgrade that throws does not seal the group.
+    this.#sealed();
     this.#journal = append(this.#journal, { kind: 'upgrade', version });
   }
 

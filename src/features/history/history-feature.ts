@@ -192,8 +192,9 @@ class HistoryFeature implements GroupFeature {
     const record = (await this.#writer.list()).find((each) => each.at === at);
     try {
       const data = record && (await this.#store.read(record));
-      if (record && data)
-        return await read(this.#context.machine, { ...record, sections: decodeState(data, this.#store) });
+      const { machine, replicas } = this.#context;
+      const { seal } = replicas.visible.member.components.machine;
+      if (record && data) return await read(machine, { ...record, seal, sections: decodeState(data, this.#store) });
     } catch (cause) {
       if (cause instanceof RaftError) throw cause;
       throw new RaftError('STORAGE_CORRUPT', 'this state of the history is damaged: read another one', {

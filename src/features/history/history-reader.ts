@@ -3,28 +3,34 @@ import type { AnyMachine } from '../../host/feature.ts';
 import { upgradeRequired } from '../../machine/group-version.ts';
 import type { MachineInstance } from '../../machine/machine.ts';
 import { taggedRelease } from '../../machine/releases/fingerprint.ts';
+import { withSeal } from '../../machine/rules-scope.ts';
+import type { Seal } from '../../machine/seal.ts';
 import { StateReader } from '../../machine/state-chunks.ts';
 import type { HistoryRecord } from '../../storage/history-store.ts';
 
 export interface StoredSections extends Pick<HistoryRecord, 'version' | 'form'> {
+  /** The group's present seal, under which an earlier state is migrated. */
+  readonly seal: Seal | null;
   readonly sections: AsyncIterable<Uint8Array>;
 }
 
 async function restore(
   machine: AnyMachine,
-  { version, form, sections }: StoredSections,
+  { version, form, sections, seal }: StoredSections,
 ): Promise<MachineInstance<unknown, unknown>> {
   const required = Math.max(version, form);
   if (required > machine.version) throw upgradeRequired(required, machine.version);
   const restorer = machine.restorer(version, form);
   for await (const section of sections) restorer.add(section);
-  return restorer.end();
+  return withSeal(seal, () => restorer.end());
 }
 
 export async function readMigrated(machine: AnyMachine, stored: StoredSections): Promise<unknown> {
-  const { state, stateError } = await restore(machine, stored);
-  if (stateError) throw stateError;
-  return state;
+  const instance = await restore(machine, stored);
+  return withSeal(stored.seal, () => {
+    if (instance.stateError) throw instance.stateError;
+    return instance.state;
+  });
 }
 
 export async function readRaw(machine: AnyMachine, stored: StoredSections): Promise<unknown> {

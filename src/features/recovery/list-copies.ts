@@ -3,7 +3,6 @@ import type { Entry } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import type { GroupCopy } from '../../group/split.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
-import type { AnyMachine } from '../../host/feature.ts';
 import { convertPayload } from '../../machine/command-conversion.ts';
 import { proposalIn } from '../../machine/command-ids.ts';
 import { decodeCommand } from '../../machine/log-command.ts';
@@ -37,25 +36,27 @@ async function isOwn({ features, record }: FeatureContext, copy: GroupRecord, wa
   return record.account === undefined || wasReplaced;
 }
 
-async function describe({ platform, machine }: FeatureContext, copy: GroupRecord): Promise<GroupCopy<never>> {
+async function describe(context: FeatureContext, copy: GroupRecord): Promise<GroupCopy<never>> {
   // Releases before 0.8 have not recorded what was lost.
   const { indexes, isComplete } = copy.lost ?? { indexes: [], isComplete: false };
-  const entries = await entriesOf(platform.database, storeOf(copy));
-  const commands = lostCommands(machine, copy, entries).map(({ command }) => command);
+  const entries = await entriesOf(context.platform.database, storeOf(copy));
+  const commands = lostCommands(context, copy, entries).map(({ command }) => command);
   return { id: copy.group, commands, isComplete: isComplete && commands.length === indexes.length };
 }
 
 /** Returns `GroupCopy.commands`, each with its entry. */
 export function lostCommands(
-  machine: AnyMachine,
+  { machine, group }: Pick<FeatureContext, 'machine' | 'group'>,
   copy: GroupRecord,
   entries: readonly Entry[],
 ): { readonly entry: Entry; readonly command: never }[] {
   const lost = new Set(copy.lost?.indexes);
   return entries.flatMap((entry) => {
     const proposal = lost.has(entry.index) ? proposalIn(entry) : null;
-    const payload = proposal && convertPayload(machine, proposal.payload, machine.version);
-    const decoded = payload === null || payload instanceof RaftError ? null : decodeCommand(machine, payload);
+    const decoded = group.control.underSeal(() => {
+      const payload = proposal && convertPayload(machine, proposal.payload, machine.version);
+      return payload === null || payload instanceof RaftError ? null : decodeCommand(machine, payload);
+    });
     return decoded === null ? [] : [{ entry, command: decoded.command }];
   });
 }

@@ -4,6 +4,7 @@ import type { AnyMachine } from '../../host/feature.ts';
 import type { CommandPolicy } from '../../machine/command-policy.ts';
 import { decodeCommand, decodePayload, type SessionId } from '../../machine/log-command.ts';
 import { isUnapplied } from '../../machine/replicated-machine.ts';
+import { isSealSession } from '../../machine/seal-entries.ts';
 import type { LogEntry, LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
 import { type History, missingIds, proposalIn } from '../../machine/command-ids.ts';
@@ -43,7 +44,7 @@ function hasAllMissing({ sessions, entries }: History, lastOf: (session: Session
   // Compaction removes a prefix of the log, so a session that has its first missing proposal has the later ones too.
   return sessions.every(([session, last]) => {
     const firstMissing = lastOf(session as SessionId) + 1;
-    return firstMissing > last || logged.has(`${session}#${firstMissing}`);
+    return firstMissing > last || isSealSession(session) || logged.has(`${session}#${firstMissing}`);
   });
 }
 

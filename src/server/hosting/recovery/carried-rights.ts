@@ -6,6 +6,7 @@
 import type { Index, NodeId } from '../../../core/types.ts';
 import { RaftError } from '../../../errors.ts';
 import type { HostId, PersonId } from '../../../ids.ts';
+import { restoreSession } from '../../../machine/group-seal.ts';
 import { type DecodedPayload, encodeLogCommand, encodePayload, sessionId } from '../../../machine/log-command.ts';
 import { AccessTable } from '../../../features/access-control/table/access-table.ts';
 import { maxFrameBytes } from '../../../transport/link.ts';
@@ -102,7 +103,7 @@ export class CarriedRights extends AccessTable {
     const body = full.byteLength <= maxTableBytes ? full : this.anonymize().encode();
     if (body.byteLength > maxTableBytes) throw new RaftError('TOO_LARGE', 'the group has too many devices to restore');
     const head = { elapsedMs: 0, wallTime, versionLimit: version, proposer: member, sequence: 1, known: 0 };
-    const session = sessionId('restore', last);
+    const session = sessionId(restoreSession, last);
     const entry = (payload: DecodedPayload): Uint8Array =>
       encodeLogCommand({ ...head, session, payload: encodePayload(payload) });
     return [

@@ -6,8 +6,15 @@ import type { NodeId } from '../../../core/types.ts';
 import { deviceOf } from '../../../features/access-control/table/operations.ts';
 import { isReservedVersion } from '../../../machine/compatibility.ts';
 import { switchedVersion } from '../../../machine/due-entries.ts';
-import { encodeLogCommand, maxElapsedMs, type SessionId } from '../../../machine/log-command.ts';
+import {
+  encodeLogCommand,
+  encodeUpgrade,
+  maxElapsedMs,
+  maxVersion,
+  type SessionId,
+} from '../../../machine/log-command.ts';
 import { type Fingerprint, releaseAfter, writtenFor } from '../../../machine/releases/fingerprint.ts';
+import { isFence, isSealSession } from '../../../machine/seal-entries.ts';
 import { placeholder } from '../../../member/commands/command-versions.ts';
 import { CarriedRights } from './carried-rights.ts';
 import type { Replayed, ReplayedProposal } from './store-replay.ts';
@@ -61,7 +68,7 @@ function mergeInto(base: Replayed, branches: readonly Replayed[]): Merge {
       // A reducer receives only commands of its own version and release.
       const isForeign = payload.version !== running || isOfOtherRelease(proposal, release);
       if (isRepeated(proposal) && payload.kind === 'command' && isForeign) continue;
-      const isSetting = isReservedVersion(payload.version) || isSwitch(proposal);
+      const isSetting = isReservedVersion(payload.version) || isSwitch(proposal) || isSealSession(session);
       const isUpgrade = isRepeated(proposal) && payload.kind === 'upgrade' && !isSetting;
       version = isUpgrade ? Math.max(running, payload.version) : running;
       if (isRepeated(proposal)) release = releaseAfter(release, session, payload, running, version);
@@ -71,7 +78,9 @@ function mergeInto(base: Replayed, branches: readonly Replayed[]): Merge {
     }
     lost += countLost(branch, (session) => (base.machine.isForgotten(session) ? Infinity : lastOf(session)));
   }
-  if (appended.some(isRepeated)) return { base, appended, version, lost };
+  // A seal alone needs no merge, because a page seals the base again.
+  const isNeeded = appended.some((proposal) => isRepeated(proposal) && !isSealSession(proposal.head.session));
+  if (isNeeded) return { base, appended, version, lost };
   return { base, appended: [], version: base.checkpoint.version, lost };
 }
 
@@ -99,6 +108,15 @@ export function encodeMerge(
     return elapsedMs;
   };
   const hasDue = base.machine.dueSince !== null || appended.some(isSwitch);
+  let { isFenced } = base.machine.sealing;
+  const payloadOf = (proposal: ReplayedProposal): Uint8Array => {
+    const { head, payload } = proposal;
+    // The placeholder only takes the sequence number.
+    if (!isRepeated(proposal)) return placeholder;
+    isFenced ||= head.versionLimit === maxVersion && isFence(head.session, payload);
+    // If the fence was compacted, an upgrade with terms would be ignored, and with it the rest of its session.
+    return payload.kind === 'upgrade' && !isFenced ? encodeUpgrade(payload) : head.payload;
+  };
   const commands = appended.flatMap((proposal) => {
     // A due entry keeps its time, without which it would have no effect. It repeats nothing that the base has applied.
     const due = (proposal.dueBefore ?? []).map(({ head, time }) =>
@@ -106,9 +124,7 @@ export function encodeMerge(
     );
     // At an earlier time, a command would set an earlier deadline. Without `due`, the base's time suffices.
     const elapsedMs = hasDue ? advanceTo(proposal.time) : 0;
-    // The placeholder only takes the sequence number.
-    const payload = isRepeated(proposal) ? proposal.head.payload : placeholder;
-    return [...due, encodeLogCommand({ ...proposal.head, elapsedMs, payload })];
+    return [...due, encodeLogCommand({ ...proposal.head, elapsedMs, payload: payloadOf(proposal) })];
   });
   const { table, index: last, version } = base.checkpoint;
   if (table === null) return [null, null, ...commands];

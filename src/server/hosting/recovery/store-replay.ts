@@ -54,7 +54,7 @@ export interface Replayed {
   readonly table: AccessTable;
   readonly machine: Pick<
     ReplicatedMachine<null, never, null>,
-    'lastOf' | 'isForgotten' | 'sessionProgress' | 'time' | 'dueSince'
+    'lastOf' | 'isForgotten' | 'sessionProgress' | 'time' | 'dueSince' | 'sealing'
   >;
   readonly proposals: readonly ReplayedProposal[];
   /** The release that the group runs at the end of the log; null if that is unknown, or its machine has none. */

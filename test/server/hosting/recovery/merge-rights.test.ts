@@ -4,6 +4,7 @@ import { emptyState } from '../../../../src/core/initial-state.ts';
 import { encodeOperation, type Operation } from '../../../../src/features/access-control/table/operations.ts';
 import { AccessTable } from '../../../../src/features/access-control/table/access-table.ts';
 import type { HostId, PersonId } from '../../../../src/ids.ts';
+import { GroupSeal } from '../../../../src/machine/group-seal.ts';
 import type { SessionId } from '../../../../src/machine/log-command.ts';
 import { mergeRights, orderForRights } from '../../../../src/server/hosting/recovery/merge-rights.ts';
 import type { Replayed, ReplayedProposal } from '../../../../src/server/hosting/recovery/store-replay.ts';
@@ -51,7 +52,14 @@ function branchOf(term: number, operations: readonly Operation[], isCompacted: b
     checkpoint: { generation: [], index, version: 1, table: table.encode() },
     table,
     release: null,
-    machine: { lastOf, isForgotten: () => false, sessionProgress: [[session, index]], dueSince: null, time: 0 },
+    machine: {
+      lastOf,
+      isForgotten: () => false,
+      sessionProgress: [[session, index]],
+      dueSince: null,
+      time: 0,
+      sealing: new GroupSeal(),
+    },
     proposals: isCompacted ? [] : proposals,
   };
 }
