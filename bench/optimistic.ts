@@ -38,6 +38,7 @@ export const optimistic: Measure = (report, { rounds = 7 }) => {
       leaderClock: { server: null, timesOf: (proposed) => proposed },
       id: 'member' as NodeId,
       machine,
+      seal: { expected: { seal: null, entries: 0 } },
       proposals: { list },
       position: () => ({ index, term: 1 }),
     });

@@ -9,14 +9,15 @@ import type { CommandPreview, SomeGroup } from './context.ts';
 export function startPreview(group: SomeGroup, rules: 'in-force' | 'upgraded'): CommandPreview {
   const replica = group.control.replica();
   const { member } = replica;
-  const { machine, applier, optimisticState, leaderClock, raft } = member.components;
+  const { machine, applier, optimisticState, leaderClock, raft, seal } = member.components;
   const { author } = optimisticState;
   const position = { term: raft.term, proposer: member.id, author: author ?? undefined };
-  let index = member.appliedIndex;
+  const { expected } = seal;
+  let index = member.appliedIndex + expected.entries;
 
   function afterPending(): ReturnType<typeof machine.preview> | null {
     if (applier.refusal !== null || !machine.canPreview || author === null) return null;
-    const copy = machine.preview();
+    const copy = machine.preview(expected.seal);
     for (const pending of member.proposals) {
       const { time, wallTime } = leaderClock.timesOf(pending);
       // A command that waits for more disks is in the state already.
@@ -30,7 +31,10 @@ export function startPreview(group: SomeGroup, rules: 'in-force' | 'upgraded'): 
     let payload: Uint8Array;
     try {
       checkMayPropose(replica);
-      payload = rules === 'in-force' ? machine.encode(command) : encodeCommand(machine.definition, command);
+      payload =
+        rules === 'in-force'
+          ? machine.encode(command)
+          : machine.underSeal(() => encodeCommand(machine.definition, command));
     } catch (error) {
       return asInvalid(error);
     }

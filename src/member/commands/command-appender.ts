@@ -8,6 +8,7 @@
  * - `early`: earlier commands of the session are missing from the log, and must be sent first.
  * - `busy`: the batch cannot be appended now.
  */
+import { votersOf } from '../../core/configuration.ts';
 import type { Raft } from '../../core/raft.ts';
 import type { Index, NodeId } from '../../core/types.ts';
 import { founding } from '../../machine/access-control-start.ts';
@@ -23,8 +24,10 @@ import {
   type SessionId,
   sessionId,
 } from '../../machine/log-command.ts';
+import { fencedVersion, whenHarmless } from '../../machine/seal-entries.ts';
 import type { ProposeRefusalReason } from '../../transport/messages.ts';
 import type { CommandSigning } from '../member-policy.ts';
+import type { PeerReports } from '../peer-reports.ts';
 import type { GroupClock } from '../time/group-clock.ts';
 import { type LeaderTime, timeEntries } from '../time/leader-time.ts';
 import { AcceptedSequences } from './accepted-sequences.ts';
@@ -50,6 +53,7 @@ export interface CommandAppenderInit {
   readonly groupClock: GroupClock;
   readonly leaderTime: Pick<LeaderTime, 'elapsed'>;
   readonly machine: SessionState;
+  readonly peers: Pick<PeerReports, 'unsealable' | 'isAlwaysOn' | 'isConnected'>;
   /** Access control: signs this member's commands, and lets the leader admit those of others. */
   readonly signing: CommandSigning;
   /**
@@ -145,6 +149,8 @@ export class CommandAppender {
     const fresh = payloads.slice(duplicates, machine.isForgotten(session) ? duplicates + 1 : undefined);
     if (this.#init.isLogFull() && fresh.reduce((sum, { byteLength }) => sum + byteLength, 0) > maxResentBytes)
       return 'busy';
+    if (fresh.some((payload) => fencedVersion(session, payload) === whenHarmless) && !this.#isFenceHarmless)
+      return 'busy';
     if (!this.#admitVersions(batch, fresh, versionLimit)) return 'busy';
     const missedMs = signing.admit(proposer, payloads.slice(duplicates));
     if (missedMs === null) return 'busy';
@@ -165,7 +171,10 @@ export class CommandAppender {
       // No time passes between the commands of one batch.
       elapsedMs: i === 0 ? intervalMs - before.length * maxElapsedMs : 0,
       wallTime,
-      versionLimit: haltsReleasedCode(session, payload) ? maxVersion : versionLimit,
+      versionLimit:
+        haltsReleasedCode(session, payload) || this.#raisesFence(session, payload, versionLimit)
+          ? maxVersion
+          : versionLimit,
       proposer,
       session,
       sequence: firstSequence + i,
@@ -173,6 +182,22 @@ export class CommandAppender {
       payload: this.#init.signing.amend?.(payload) ?? payload,
     }));
     return before.concat(commands);
+  }
+
+  /** Whether all voters and all connected members are known to run a release that continues after a fence (C35). */
+  get #isFenceHarmless(): boolean {
+    const { raft, peers } = this.#init;
+    return peers.unsealable.length === 0 && votersOf(raft.configuration).every((voter) => peers.isConnected(voter));
+  }
+
+  /**
+   * Returns whether a payload is a fence that may take effect. With the ordinary limit, every member rejects it, which
+   * tells its proposer that limit. A log-only member of 1.0.0-rc.2 would not halt, but take it for a real upgrade.
+   */
+  #raisesFence(session: SessionId, payload: Uint8Array, versionLimit: number): boolean {
+    const { peers } = this.#init;
+    const version = fencedVersion(session, payload);
+    return version !== null && version <= versionLimit && !peers.unsealable.some((id) => peers.isAlwaysOn(id));
   }
 
   /**
@@ -191,7 +216,9 @@ export class CommandAppender {
   #admitVersions({ session, checkedAt }: CheckedBatch, fresh: readonly Uint8Array[], versionLimit: number): boolean {
     if (session === founding) return fresh.every((begin) => this.#guard.acceptsBegin(begin, checkedAt, versionLimit));
     // An entry that halts earlier releases has the highest limit, which must not become the group's first version.
-    if (this.#guard.newest === null && fresh.some((payload) => haltsReleasedCode(session, payload))) {
+    const mayHalt = (payload: Uint8Array): boolean =>
+      haltsReleasedCode(session, payload) || fencedVersion(session, payload) !== null;
+    if (this.#guard.newest === null && fresh.some(mayHalt)) {
       if (this.#setFirstVersion(versionLimit) !== null) return false;
     }
     if (this.#guard.accepts(fresh, checkedAt, versionLimit)) return true;

@@ -8,8 +8,10 @@ import { RaftError } from '../../errors.ts';
 import type { Author } from '../../machine/author.ts';
 import type { CommandOutcome } from '../../machine/machine.ts';
 import { notPreviewed, type OptimisticPreview, type PreviewedCommand } from '../../machine/optimistic-preview.ts';
+import type { Seal } from '../../machine/seal.ts';
 import type { LeaderClock, ServerClock } from '../time/leader-clock.ts';
 import type { ProposalHandle } from './proposal.ts';
+import type { SealRequests } from './seal-requests.ts';
 
 export interface OptimisticStateInit<State> {
   /** This member's id, which the machine sees as the proposer. */
@@ -18,8 +20,9 @@ export interface OptimisticStateInit<State> {
     readonly state: State;
     /** Whether the machine's state can be copied. */
     readonly canPreview: boolean;
-    preview(): OptimisticPreview<State>;
+    preview(seal: Seal | null): OptimisticPreview<State>;
   };
+  readonly seal: Pick<SealRequests, 'expected'>;
   readonly leaderClock: Pick<LeaderClock, 'server' | 'timesOf'>;
   /** `list` is another array after each change. */
   readonly proposals: { readonly list: readonly ProposalHandle[] };
@@ -120,11 +123,13 @@ export class OptimisticState<State> {
   #extended(list: readonly ProposalHandle[], index: Index, term: Term): PreviewedState<State> {
     const { machine, leaderClock, id: proposer } = this.#init;
     const { author } = this;
-    this.#previewed = this.#continued(index, list) ?? { index, preview: machine.preview(), tried: [] };
+    const { seal, entries } = this.#init.seal.expected;
+    const continued = this.#previewed?.preview.seal === seal ? this.#continued(index, list) : null;
+    this.#previewed = continued ?? { index, preview: machine.preview(seal), tried: [] };
     const { preview, tried } = this.#previewed;
     for (const proposal of list.slice(tried.length)) {
       const { time, wallTime } = leaderClock.timesOf(proposal);
-      const context = { index: index + 1 + tried.length, term, time, wallTime, proposer };
+      const context = { index: index + entries + 1 + tried.length, term, time, wallTime, proposer };
       const isDoubtful = this.#server?.isDoubtful;
       const { outcome, isCertain } =
         author === null ? notPreviewed : preview.apply(proposal.payload, { ...context, author }, isDoubtful);

@@ -102,7 +102,7 @@ describe.each<[string, (machine: ReturnType<typeof machineOf>, commands: number[
     let calls = 0;
     for (const read of [() => random.below(2), () => calls++ % 2, () => new Date().getDay()]) {
       const rule = (): unknown => [new Date(0).getFullYear() > 0, 'a'.localeCompare('b'), deck().sort(() => 0), read()];
-      for (let i = 0; i < 3; i++) await run(machineOf([rule], {}), [0]);
+      for (let i = 0; i < 3; i++) await run(machineOf([rule], { pinned: false }), [0]);
     }
     expect(causes()).toEqual([]);
   });

@@ -34,6 +34,7 @@ class Proposer {
     id: 'me' as NodeId,
     machine: this.#replica,
     leaderClock: { server: null, timesOf: (proposed) => proposed },
+    seal: { expected: { seal: null, entries: 0 } },
     proposals: this.#proposals,
     author: () => this.author,
     position: () => ({ index: this.#index, term: 1 }),
