@@ -38,6 +38,7 @@ const uses: Record<Exclude<keyof Counter, InternalMember>, (group: Counter) => u
   invite: (group) => group.invite,
   readOnlyInvite: (group) => group.readOnlyInvite,
   me: (group) => group.me,
+  region: (group) => group.region,
   state: (group) => group.state,
   optimistic: (group) => group.optimistic,
   pending: (group) => group.pending,

@@ -7,6 +7,7 @@ import { isQuorum, quorumShortfall } from '../core/quorum.ts';
 import { isPair } from '../core/two-voters.ts';
 import type { NodeId } from '../core/types.ts';
 import { isLogOnly } from '../machine/log-command.ts';
+import type { SealObstacle } from '../member/commands/seal-requests.ts';
 import { isDailyLimit, isRefusal } from './cause-sentences.ts';
 import type { Cause, Connectivity } from './cause.ts';
 import type { GroupFacts } from './group-facts.ts';
@@ -69,9 +70,16 @@ export type CauseReplica = SomeReplica<
   | 'stallProblem'
   | 'disks'
   | 'due'
+  | 'seal'
   | 'timePausedAt'
   | 'configuration'
 >;
+
+function sealCause(obstacle: SealObstacle): Cause {
+  if (obstacle.kind === 'needs-owner') return { kind: 'seal-waiting', reason: 'needs-owner' };
+  const reason = obstacle.isServer ? 'server-outdated' : 'leader-outdated';
+  return { kind: 'seal-waiting', reason, member: obstacle.member };
+}
 
 /** Returns why the group time stands still; undefined if it advances. */
 export function clockCause({ member: { timePausedAt } }: SomeReplica<'timePausedAt'>): Cause | undefined {
@@ -96,7 +104,7 @@ export function groupCause(
   if (replica.awaitsRecovery) return { kind: 'awaits-recovery' };
   const mismatch = connectivity.mismatch?.mayBeNeeded === true ? connectivity.mismatch.cause : undefined;
   if (replica.isCopy) return connection ?? mismatch ?? { kind: 'stale-data' };
-  const { hasQuorum, isMajorityLinked, stallProblem: stall, disks, due } = replica.member;
+  const { hasQuorum, isMajorityLinked, stallProblem: stall, disks, due, seal } = replica.member;
   const { progress } = replica.catchUp;
   // The slow replication that the leader reports may be this tab's own download.
   const isStalled = stall !== null && (stall !== 'replication' || progress === null);
@@ -108,6 +116,8 @@ export function groupCause(
     if (!replica.hasJoined) return { kind: 'connecting', to: 'peers' };
     if (connectivity.needsServerLink) return connection ?? mismatch ?? { kind: 'not-admitted' };
     if (disks.available < disks.required) return mismatch ?? { kind: 'too-few-copies', ...disks };
+    const unsealed = seal.obstacle ?? (connectivity.awaitsUpgrade ? seal.outdated : null);
+    if (unsealed !== null) return sealCause(unsealed);
     if (due.obstacle !== null) return { kind: 'due-waiting', reason: due.obstacle };
     return due.hasLongBacklog ? { kind: 'due-backlog' } : clockCause(replica);
   }

@@ -47,6 +47,7 @@ const lastingCauses: readonly Cause['kind'][] = [
   'no-quorum',
   'too-few-copies',
   'due-waiting',
+  'seal-waiting',
   'stale-data',
   'awaits-recovery',
 ];

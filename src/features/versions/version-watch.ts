@@ -119,9 +119,13 @@ export class VersionWatch implements GroupFeature {
     const areEnough = report
       ? report.versionLimit >= machine.version
       : voters.length - lacking.length >= majority(voters.length);
-    if (areEnough) return [];
+    // A page of 1.0.0-rc.2 that leads cannot seal the group. It must reload, unless it can hand over (C35).
+    const { seal } = replicas.visible.member;
+    const outdated = seal.successorFor(machine.version) === undefined ? seal.outdated : null;
+    const isOutdatedLeader = ({ id }: PeerStatus): boolean => id === outdated?.member && !outdated.isServer;
     // A voter that has signed out is neither connected nor absent, and nobody can ask it to return.
-    return lacking
+    return voters
+      .filter((voter) => isOutdatedLeader(voter) || (!areEnough && lacksVersion(voter)))
       .filter(({ id, connected }) => connected || absent.some((other) => other.id === id))
       .map(({ id, connected }) => ({
         id,

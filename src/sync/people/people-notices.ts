@@ -114,8 +114,9 @@ export class PeopleNotices implements Part {
     const { cause, quorum } = group.status();
     const blocksUpgrade =
       Boolean(group.versions.pendingUpgrade?.owners) && options.upgrade !== false && host.isOwnSite();
-    const blocksSchedule = cause?.kind === 'due-waiting';
-    if (!mayTakeOver || !quorum.reached || !(blocksUpgrade || blocksSchedule)) return [];
+    const needsOwner =
+      (cause?.kind === 'due-waiting' || cause?.kind === 'seal-waiting') && cause.reason === 'needs-owner';
+    if (!mayTakeOver || !quorum.reached || !(blocksUpgrade || needsOwner)) return [];
     const explain = (error: unknown): string =>
       error instanceof RaftError && error.code === 'NOT_ALLOWED' ? texts.takeOverUnconfirmed : texts.error(error);
     const action = context.action(texts.takeOver, () => group.users.takeOver().catch(explain));

@@ -1,0 +1,316 @@
+/** When members seal a group, alone and beside hosts of 1.0.0-rc.2. */
+import { describe, expect, test } from 'vitest';
+import type { Group } from '../../src/group/group.ts';
+import type { Host } from '../../src/host/host.ts';
+import type { OpeningOptions } from '../../src/host/opening-options.ts';
+import { makeIdentity } from '../../src/identity/host-keys.ts';
+import { defineByteMachine } from '../../src/machine/define-byte-machine.ts';
+import type { MachineDefinition } from '../../src/machine/machine.ts';
+import { statelessMachine } from '../../src/machine/stateless-machine.ts';
+import { MemoryDatabase } from '../../src/storage/memory.ts';
+import { previous } from '../released/archives.ts';
+import { builds, openHost } from '../released/virtual-hosts.ts';
+import { signalingUrl, Tabs } from './tabs.ts';
+
+type Build = (typeof builds)['today'];
+type Draws = Group<readonly number[], string, number>;
+type Machine = MachineDefinition<readonly number[], string, number>;
+
+const { today, [previous]: released } = builds;
+const manual = { autopilot: false } as const;
+
+/** Its result is 1 if the command has run sealed, and otherwise 0. The command `draw` also stores a random number. */
+function drawsOf(build: Build, more: object = {}): Machine {
+  return build.defineMachine({
+    name: 'draws',
+    initial: [] as readonly number[],
+    apply: (drawn, command: string, { wallTime }) => ({
+      state: [...drawn, command === 'draw' ? Math.random() : 0],
+      result: Number(Date.now() === wallTime),
+    }),
+    ...more,
+  });
+}
+
+const second = (build: Build, more: object = {}): Machine =>
+  drawsOf(build, {
+    version: 2,
+    previous: drawsOf(build, more),
+    migrateCommand: String,
+    revertCommand: String,
+    ...more,
+  });
+
+const sealingOf = (group: Draws): string => group.control.replica().member.components.machine.sealing.state.kind;
+const haltOf = (group: Draws): string | undefined => group.status().member.halted?.code;
+
+class Site extends Tabs {
+  invite = '';
+  readonly #hosts: Host[] = [];
+  readonly #options: OpeningOptions<unknown>;
+
+  constructor(options: OpeningOptions<unknown> = manual) {
+    super();
+    this.#options = options;
+  }
+
+  /** Opens or reloads tab `number`. The first call creates the group. */
+  async load(number: number, build: Build, machine: Machine = drawsOf(build), invite = this.invite): Promise<Draws> {
+    this.leave(number);
+    this.databases[number] ??= new MemoryDatabase(await makeIdentity());
+    const host = (this.#hosts[number] = openHost(this, number, build));
+    const opening = invite
+      ? host.join(machine, invite, this.#options)
+      : host.create(machine, signalingUrl, this.#options);
+    const group = await this.outcome(opening);
+    await this.pass(1000);
+    this.invite ||= group.invite;
+    return group;
+  }
+
+  leave(number: number): void {
+    this.#hosts[number]?.close();
+  }
+
+  /** Adds a log-only member that announces the wire version of `build`. */
+  async serve(number: number, { wireMinor }: Build, leader?: Draws): Promise<Draws> {
+    const server = await this.load(number, { ...today, wireMinor }, statelessMachine as unknown as Machine);
+    if (leader !== undefined) await this.handOver(leader, server);
+    return server;
+  }
+
+  async promote(leader: Draws, ...others: Draws[]): Promise<void> {
+    for (const { memberId } of others) await this.outcome(leader.members.promote(memberId));
+  }
+
+  async handOver(leader: Draws, successor: Draws): Promise<void> {
+    await this.promote(leader, successor);
+    await this.outcome(leader.members.transferLeadership(successor.memberId));
+    await this.pass(1000);
+  }
+}
+
+describe('C35 a new group', () => {
+  test.each([
+    ['the leader', 0],
+    ['a follower', 1],
+  ])('is sealed with its first command from %s, which is predicted with the seal', async (_, writer) => {
+    const site = new Site();
+    const groups = [await site.load(0, today), await site.load(1, today)];
+    expect(groups.map(sealingOf)).toEqual(['open', 'open']);
+    const group = groups[writer] ?? expect.fail();
+    const { region } = group;
+    const proposed = group.propose('draw');
+    const predicted = group.optimistic;
+    expect(await site.outcome(proposed)).toBe(1);
+    await site.pass(1000);
+    expect([...groups, await site.load(0, today)].map(({ state }) => state)).toEqual([predicted, predicted, predicted]);
+    expect([region, group.region]).toMatchObject([{ locale: expect.any(String) as unknown }, region ?? {}]);
+  });
+
+  test('has other random numbers than the next one', async () => {
+    const site = new Site();
+    const groups = [await site.load(0, today), await site.load(1, today, drawsOf(today), '')];
+    for (const group of groups) await site.outcome(group.propose('draw'));
+    expect(groups[0]?.state).not.toEqual(groups[1]?.state);
+  });
+
+  test('is sealed before a command that its initial state schedules', async () => {
+    const site = new Site();
+    const due = (drawn: readonly number[]) => (drawn.length === 0 ? { at: 0, command: 'draw' } : null);
+    const { state } = await site.load(0, today, drawsOf(today, { due }));
+    expect(state).toHaveLength(1);
+    expect((await site.load(0, today, drawsOf(today, { due }))).state).toEqual(state);
+  });
+
+  test('with roles is sealed by its owner, before an editor writes the first command', async () => {
+    const site = new Site();
+    const machine = drawsOf(today, { may: 'editor' });
+    const owner = await site.load(0, today, machine);
+    expect(sealingOf(owner)).toBe('sealed');
+    const editor = await site.load(1, today, machine);
+    expect([editor.me?.role, await site.outcome(editor.propose('x'))]).toEqual(['editor', 1]);
+  });
+
+  test('is sealed for code whose later version has roles, and halts such code of 1.0.0-rc.2', async () => {
+    const site = new Site();
+    const group = await site.load(0, today);
+    await site.outcome(group.propose('draw'));
+    const withRoles = (build: Build): Machine =>
+      drawsOf(build, { version: 2, previous: drawsOf(build), may: 'editor' });
+    expect((await site.load(1, today, withRoles(today))).state).toEqual(group.state);
+    expect(haltOf(await site.load(2, released, withRoles(released)))).toBe('UPGRADE_REQUIRED');
+  });
+
+  test('halts a tab of 1.0.0-rc.2, from the log and from a snapshot', async () => {
+    const site = new Site();
+    const group = await site.load(0, today);
+    const early = await site.load(1, released);
+    await site.outcome(group.propose('draw'));
+    await site.pass(1000);
+    expect([haltOf(early), early.state]).toEqual(['UPGRADE_REQUIRED', []]);
+
+    const updated = await site.load(1, today);
+    expect(updated.state).toEqual(group.state);
+    await site.outcome(updated.snapshot());
+    const rolledBack = await site.load(1, released);
+    expect([haltOf(rolledBack), rolledBack.state]).toEqual(['UPGRADE_REQUIRED', []]);
+    expect((await site.load(1, today)).state).toEqual(group.state);
+  });
+
+  test('waits for a server of 1.0.0-rc.2, names it, and continues once it is updated', async () => {
+    const site = new Site();
+    const group = await site.load(0, today);
+    const server = await site.serve(1, released, group);
+    await expect(site.outcome(group.propose('x', { timeoutMs: 5000 }))).rejects.toMatchObject({ outcome: 'not-done' });
+    expect(group.status().cause).toEqual({ kind: 'seal-waiting', reason: 'server-outdated', member: server.memberId });
+    expect(group.status().problem).toContain('the server to be updated');
+    const proposed = group.propose('x', { timeoutMs: Infinity });
+    await site.serve(1, today);
+    expect([await site.outcome(proposed), group.state, group.status().cause]).toEqual([1, [0], undefined]);
+  });
+
+  test('refuses a server of 1.0.0-rc.2 once it is sealed', async () => {
+    const site = new Site();
+    const group = await site.load(0, today);
+    await site.outcome(group.propose('x'));
+    const host = openHost(site, 1, { ...today, wireMinor: released.wireMinor });
+    await site.opened(host.join(statelessMachine, group.invite));
+    await site.pass(2000);
+    expect(group.members.list).toHaveLength(1);
+    expect(group.status().problem).toContain('the server must be updated');
+  });
+
+  test('is not sealed while a page of 1.0.0-rc.2 with the same rules leads it', async () => {
+    const site = new Site();
+    const old = await site.load(0, released);
+    const group = await site.load(1, today);
+    expect(await site.outcome(group.propose('x'))).toBe(0);
+    expect([old.state, haltOf(old), group.region]).toEqual([[0], undefined, null]);
+  });
+
+  test('of a byte machine is never sealed', async () => {
+    const site = new Site();
+    const machine = defineByteMachine({
+      name: 'bytes',
+      create: () => ({
+        state: null,
+        apply: () => new Uint8Array(0),
+        snapshot: () => [],
+        restore: () => undefined,
+      }),
+    });
+    const group = await site.load(0, today, machine as unknown as Machine);
+    await site.outcome(group.propose(Uint8Array.of(1) as unknown as string));
+    await site.pass(2000);
+    expect([sealingOf(group), group.region]).toEqual(['open', null]);
+  });
+});
+
+describe('C35 a stored group', () => {
+  /** Returns three voters of 1.0.0-rc.2 with one command. The first leads. */
+  async function stored(site: Site, more: object = {}): Promise<readonly [Draws, Draws, Draws]> {
+    const load = (number: number): Promise<Draws> => site.load(number, released, drawsOf(released, more));
+    const groups = [await load(0), await load(1), await load(2)] as const;
+    await site.promote(...groups);
+    await site.outcome(groups[0].propose('x'));
+    return groups;
+  }
+
+  async function lead(site: Site, group: Draws): Promise<void> {
+    await site.outcome(group.members.transferLeadership(group.memberId));
+    await site.pass(1000);
+  }
+
+  test('is sealed only once every voter and every connected member runs this release', async () => {
+    const site = new Site();
+    await stored(site);
+    const learner = await site.load(3, released);
+    const first = await site.load(0, today);
+    await site.load(1, today);
+    await lead(site, first);
+    const writesSealed = async (): Promise<number> => site.pass(3000).then(() => site.outcome(first.propose('x')));
+    expect(await writesSealed()).toBe(0);
+    site.leave(2);
+    site.leave(3);
+    expect(await writesSealed()).toBe(0);
+    const returned = await site.load(3, released);
+    await site.load(2, today);
+    expect([await writesSealed(), haltOf(learner), haltOf(returned)]).toEqual([0, undefined, undefined]);
+    site.leave(3);
+    await site.pass(3000);
+    expect([sealingOf(first), await writesSealed()]).toEqual(['sealed', 1]);
+    const late = await site.load(3, released);
+    expect([haltOf(late), late.state.length]).toEqual(['UPGRADE_REQUIRED', 4]);
+  });
+
+  test('with roles waits for an owner, and nothing else waits for that', async () => {
+    const site = new Site();
+    const roles = { may: 'editor' };
+    const owner = await site.load(0, released, drawsOf(released, roles));
+    const editor = await site.load(1, released, drawsOf(released, roles));
+    await site.outcome(owner.propose('x'));
+    await site.handOver(owner, editor);
+    await site.outcome(owner.members.demote(owner.memberId));
+    site.leave(0);
+    const updated = await site.load(1, today, drawsOf(today, roles));
+    expect([await site.outcome(updated.propose('x')), updated.status().cause]).toEqual([0, undefined]);
+    await site.load(0, today, drawsOf(today, roles));
+    expect(await site.outcome(updated.propose('x'))).toBe(1);
+  });
+
+  test.each([
+    ['without roles', {}],
+    ['with roles', { may: 'editor' }],
+  ])('%s is sealed by its next upgrade, at which a tab of 1.0.0-rc.2 with the new rules halts', async (_, more) => {
+    const site = new Site();
+    await stored(site, more);
+    const old = await site.load(2, released, second(released, more));
+    const first = await site.load(0, today, second(today, more));
+    await site.load(1, today, second(today, more));
+    await lead(site, first);
+    await site.outcome(first.upgrade());
+    expect(await site.outcome(first.propose('draw'))).toBe(1);
+    await site.pass(1000);
+    expect([haltOf(old), old.state]).toEqual(['UPGRADE_REQUIRED', [0]]);
+    expect((await site.load(2, today, second(today, more))).state).toEqual(first.state);
+  });
+
+  test('is not fenced by an upgrade that comes too early', async () => {
+    const site = new Site();
+    const [, old] = await stored(site);
+    const first = await site.load(0, today, second(today));
+    await lead(site, first);
+    const { member } = first.control.replica();
+    const outcome = new Promise((resolve) => void member.proposeUpgrade(resolve));
+    expect(await site.outcome(outcome)).toMatchObject({ error: { code: 'UPGRADE_TOO_EARLY' } });
+    expect([await site.outcome(old.propose('x')), sealingOf(first)]).toEqual([0, 'open']);
+  });
+
+  test('replaces a leader of 1.0.0-rc.2 for an upgrade', async () => {
+    const site = new Site();
+    const [old] = await stored(site);
+    const first = await site.load(1, today, second(today));
+    await site.load(2, today, second(today));
+    await site.outcome(first.upgrade());
+    expect([await site.outcome(first.propose('x')), haltOf(old), old.state]).toEqual([1, 'UPGRADE_REQUIRED', [0]]);
+  });
+
+  test('holds an upgrade that no other voter can lead, names the leader, and accepts other commands', async () => {
+    const site = new Site();
+    await site.outcome((await site.load(0, released)).propose('x'));
+    const old = await site.load(0, released, second(released));
+    const first = await site.load(1, today, second(today));
+    await expect(site.outcome(first.upgrade({ timeoutMs: 5000 }))).rejects.toMatchObject({
+      code: 'UPGRADE_TOO_EARLY',
+      message: expect.stringContaining('1.0.0-rc.2') as unknown,
+    });
+    const upgraded = first.upgrade({ timeoutMs: Infinity });
+    expect(await site.outcome(first.propose('x'))).toBe(0);
+    expect(first.status().cause).toEqual({ kind: 'seal-waiting', reason: 'leader-outdated', member: old.memberId });
+    expect(first.versions.pendingUpgrade?.voters).toMatchObject([{ id: old.memberId, isConnected: true }]);
+    await site.load(0, today, second(today));
+    await site.outcome(upgraded);
+    expect([await site.outcome(first.propose('x')), first.status().cause]).toEqual([1, undefined]);
+  });
+});
