@@ -192,6 +192,8 @@ describe('the index of a proposed command', () => {
     const tabs = new Tabs();
     const { hosts, groups } = await tabs.gather(3, { autopilot: false, ...options });
     const [leader, , proposer] = groups as [List, List, List];
+    // The next entry must be the command, and not the seal.
+    await tabs.outcome(proposer.propose('first'));
     tabs.delayMs = 20;
     const commands = leader.commands();
     const { lastIndex } = leader.status().member;
@@ -211,7 +213,7 @@ describe('the index of a proposed command', () => {
     await tabs.outcome(leader.propose('y'));
     link(tabs, 'connect', hostId(2), 0, 1);
     await tabs.outcome(proposed.settled);
-    expect([proposed.index, leader.state]).toEqual([index, ['x', 'y']]);
+    expect([proposed.index, leader.state]).toEqual([index, ['first', 'x', 'y']]);
   });
 
   test('is known after a reload with the outbox, even if a snapshot has replaced its entry', async () => {
@@ -224,7 +226,7 @@ describe('the index of a proposed command', () => {
     const [restored] = reloaded.restored;
     expect(restored?.index).toBeNull();
     link(tabs, 'connect', hostId(2), 0, 1);
-    expect(await tabs.outcome(Promise.resolve(restored?.settled))).toBe(1);
+    expect(await tabs.outcome(Promise.resolve(restored?.settled))).toBe(2);
     expect([restored?.index, reloaded.metrics().counters.snapshotsInstalled]).toEqual([index, 1]);
   });
 });

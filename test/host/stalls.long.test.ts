@@ -84,6 +84,8 @@ test('a follower whose storage hangs reports that, and the others only if they n
   const { tabs, disks } = blockingTabs(3);
   const { groups } = await tabs.gather(3, { autopilot: false });
   const [leader, second, third] = groups as [List, List, List];
+  // A follower sends no command until it has applied the seal, which the first one brings.
+  await tabs.outcome(second.propose('first'));
   const unblock = disks[1]?.block();
   const own = second.propose('one', patiently);
   await tabs.until(() => causeOf(second) !== null, 'a cause');
@@ -95,7 +97,7 @@ test('a follower whose storage hangs reports that, and the others only if they n
   expect(causeOf(leader)).toMatch(/waiting for other devices to save/);
 
   unblock?.();
-  expect(await tabs.outcome(Promise.all([own, write]))).toEqual([1, 2]);
+  expect(await tabs.outcome(Promise.all([own, write]))).toEqual([2, 3]);
   expect(causeOf(leader)).toBeNull();
   await tabs.until(() => causeOf(second) === null && causeOf(third) !== null, 'the change');
 });

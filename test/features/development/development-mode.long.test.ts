@@ -126,10 +126,11 @@ test('the replay skips a command that the new code rejects, and a later edit bri
   const tabs = new Tabs();
   const group = await tabs.opened(tabs.open(0).create(edit(), signalingUrl));
   for (const item of ['a', 'long', 'b']) await tabs.outcome(group.propose(item));
+  const index = group.status().member.lastIndex - 1;
   edit(undefined, { command: z.string().max(1) });
   expect(group.state).toEqual(['a', 'b']);
-  expect(warnings).toEqual([expect.stringContaining('rejects the earlier command at index 3')]);
-  expect((await group.commands({ from: 3 }).next()).value).toMatchObject({ command: 'long' });
+  expect(warnings).toEqual([expect.stringContaining(`rejects the earlier command at index ${index},`)]);
+  expect((await group.commands({ from: index }).next()).value).toMatchObject({ command: 'long' });
 
   const endless: Convert = (item, context) => `${endless(item, context)}.`;
   edit(endless);
