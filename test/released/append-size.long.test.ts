@@ -3,10 +3,11 @@ import { expect, test } from 'vitest';
 import { signalingUrl, Tabs } from '../host/tabs.ts';
 import { previous } from './archives.ts';
 import { notesBy } from './server-groups.ts';
+import { unsealed } from './unsealed.ts';
 import { builds, openHost } from './virtual-hosts.ts';
 
 const { today, [previous]: released } = builds;
-const notes = notesBy(today.defineMachine);
+const notes = unsealed(notesBy(today.defineMachine));
 const oldNotes = notesBy(released.defineMachine);
 const largest = { maxAppendBytes: 1024 * 1024 };
 
@@ -39,7 +40,7 @@ test('the largest append of tiny commands stays within the number of fields that
   };
   const tabs = new Tabs();
   const leader = await tabs.opened(
-    openHost(tabs, 0, today).create(today.defineMachine(counter), signalingUrl, largest),
+    openHost(tabs, 0, today).create(unsealed(today.defineMachine(counter)), signalingUrl, largest),
   );
   await tabs.outcome(Promise.all(Array.from({ length: 9000 }, () => leader.propose(1))));
   const old = await tabs.opened(openHost(tabs, 1, released).join(released.defineMachine(counter), leader.invite));

@@ -6,6 +6,7 @@ import { signalingUrl, Tabs } from '../host/tabs.ts';
 import { timers } from '../machine/timers.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { extract, madeBy } from './archives.ts';
+import { unsealed } from './unsealed.ts';
 import { builds, mixedPairs, openHost } from './virtual-hosts.ts';
 
 const made = madeBy('b5a8a54a') as { readonly timers: { readonly id: GroupId; readonly elapsedMs: number } };
@@ -39,11 +40,12 @@ test.each(mixedPairs)(
   async (ofLeader, ofFollower) => {
     const tabs = new Tabs();
     const options = { autopilot: false };
+    const machineOf = (name: keyof typeof builds) => unsealed(builds[name].defineMachine(stopwatch));
     const host = openHost(tabs, 0, builds[ofLeader]);
-    const created = await tabs.opened(host.create(builds[ofLeader].defineMachine(stopwatch), signalingUrl, options));
+    const created = await tabs.opened(host.create(machineOf(ofLeader), signalingUrl, options));
     const { invite } = created;
     const join = (number: number, name: keyof typeof builds) =>
-      tabs.opened(openHost(tabs, number, builds[name]).join(builds[name].defineMachine(stopwatch), invite, options));
+      tabs.opened(openHost(tabs, number, builds[name]).join(machineOf(name), invite, options));
     const follower = await join(1, ofFollower);
     await tabs.outcome(follower.propose(null), 1);
     host.close();

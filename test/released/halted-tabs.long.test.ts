@@ -68,9 +68,9 @@ test.each([1001, 1003])(
       await tabs.pass(15_000);
       return group;
     };
-    const first = await load(0, today, listOf(today, 'a', 1002));
+    const first = await load(0, released, listOf(released, 'a', 1002));
     await tabs.outcome(first.propose('x'));
-    await load(1, today, listOf(today, 'a', 1002), first.invite);
+    await load(1, released, listOf(released, 'a', 1002), first.invite);
     await load(2, released, listOf(released, 'a', 1002), first.invite);
     for (const host of hosts.toReversed()) {
       host.close();

@@ -2,8 +2,9 @@
 import { expect, test } from 'vitest';
 import type { Host } from '../../src/host/host.ts';
 import { forceNewGeneration } from '../../src/features/recovery/new-generation.ts';
-import { list, type List, Tabs } from '../host/tabs.ts';
+import { listCalled, type List, Tabs } from '../host/tabs.ts';
 import { previous } from './archives.ts';
+import { unsealed } from './unsealed.ts';
 import { builds, openHost } from './virtual-hosts.ts';
 
 test('M25 a host yields to a survivor of the previous release, which can also open its store afterwards', async () => {
@@ -18,6 +19,7 @@ test('M25 a host yields to a survivor of the previous release, which can also op
     let calls = 0;
     await forceNewGeneration(database, record, (length) => new Uint8Array(length).fill(byte).fill(calls++, 1, 2));
   }
+  const list = unsealed(listCalled('list'));
   const open = (host: Host): Promise<List> => tabs.opened(host.join(list, invite));
   const old = await open(openHost(tabs, 0, builds[previous]));
   const host = openHost(tabs, 1, builds.today);

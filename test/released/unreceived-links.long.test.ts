@@ -10,6 +10,7 @@ import { hostId, Tabs } from '../host/tabs.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { unpackModules } from './released-package.ts';
 import { notesBy } from './server-groups.ts';
+import { unsealed } from './unsealed.ts';
 import { builds, openHost } from './virtual-hosts.ts';
 
 const source = unpackModules('03f91977');
@@ -35,7 +36,7 @@ test.each([
     const database = await databases[build][kind].open(name);
     tabs.databases[0] = database;
     const host = openHost(tabs, 0, builds[build]);
-    const machine = notesBy(builds[build].defineMachine);
+    const machine = unsealed(notesBy(builds[build].defineMachine));
     const [record] = await host.groups();
     const group = await tabs.outcome(record ? host.open(machine, record) : host.create(machine, null), 0);
     await tabs.outcome(group.propose(build), 0);

@@ -8,7 +8,7 @@ import { hostSigner, makeIdentity } from '../../../src/identity/host-keys.ts';
 import { signGeneration } from '../../../src/identity/recovery-proof.ts';
 import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
 import type { sayings } from './browsers.ts';
-import { type Device, openClub } from './link-recovery-club.ts';
+import { Club, type Device, openClub } from './link-recovery-club.ts';
 import {
   expectLines,
   gather,
@@ -611,7 +611,8 @@ describe('beside 1.0.0-rc.2', () => {
   });
 
   test('it opens the store of a browser that has been told, or has yielded', async () => {
-    const { club, ann, ben } = await split();
+    const scene = await gather('browser', 'browser', new Club('1.0.0-rc.2'));
+    const { club, ann, ben } = await recoverAsFormerOwner(scene, 'editor');
     await ann.open();
     await club.leave(ann, ben);
     ben.platform = '1.0.0-rc.2';

@@ -52,6 +52,7 @@ async function meetInRoom(site: Site, first: Build, second: Build): Promise<void
 
 /** A hosted group whose only voter is Ann, while she goes back to rc.1. Ben's page cannot reach hers. */
 async function hostedWithOldVoter(site: Site) {
+  site.isShared = true;
   const server = await site.host(false);
   const before = await site.open('today');
   await before.add('a');
@@ -236,6 +237,7 @@ export const stories: Stories = {
   },
 
   async 'a server that has lost commands waits for the refused page that has them'(site) {
+    site.isShared = true;
     const server = await site.host();
     const before = await site.open('today');
     await before.add('a');

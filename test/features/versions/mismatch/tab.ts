@@ -4,6 +4,7 @@ import type { Cause } from '../../../../src/group/cause.ts';
 import type { Group } from '../../../../src/group/group.ts';
 import type { SyncTracker } from '../../../../src/sync/types.ts';
 import { type Scheduler, SimProcess } from '../../../../toolkit/world/scheduler.ts';
+import { unsealed } from '../../../released/unsealed.ts';
 import type { PlainSignaling } from '../../../server-simulation/plain-signaling.ts';
 import { SimServer } from '../../../server-simulation/server.ts';
 import type { SimWebRtc } from '../../../server-simulation/world/webrtc.ts';
@@ -25,6 +26,7 @@ export interface TabSite {
   readonly scheduler: Scheduler;
   readonly pages: Pages;
   readonly hasRoles: boolean;
+  readonly isShared: boolean;
   readonly webRtc: SimWebRtc;
   readonly server: PlainSignaling | SimServer;
   readonly otherBuild: string | false;
@@ -78,13 +80,13 @@ export class Tab {
   }
 
   async #openGroup(library: typeof page): Promise<void> {
-    const { server, hasRoles } = this.#site;
+    const { server, hasRoles, isShared } = this.#site;
     const { invite, room } = this.#visit;
     const apply = (state: string[], text: string) => ({ state: [...state, text], result: null });
     const rules = { name: 'texts', initial: [] as string[], apply };
     const machine = hasRoles ? library.defineMachine({ ...rules, may: 'editor' }) : library.defineMachine(rules);
     const address = server instanceof SimServer ? { server: server.address } : { signaling: server.address };
-    const options = { ...address, machine, outbox: true, iceServers: [] };
+    const options = { ...address, machine: isShared ? unsealed(machine) : machine, outbox: true, iceServers: [] };
     const waiting = ({ reason }: { readonly reason: string }, cause: Cause): void => {
       this.#waiting = { reason, cause };
       this.shown.add(reason);
