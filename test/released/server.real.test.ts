@@ -219,14 +219,15 @@ test('no reducer gets a command of another version while a released page writes 
   const creator = await oldHost.create(first, signaling);
   await creator.propose(0);
   await expect.poll(() => creator.status().member.role, patiently).toBe('follower');
+  // This page never votes. While it is connected, only the upgrade can seal the group.
+  const old = await (await deployment.browser('old guest', released)).join(first, creator.invite, { guest: true });
   const page = await (await deployment.browser('new')).join(second, creator.invite);
   await page.propose({ add: 1 }, { timeoutMs: patiently.timeout });
   await expect.poll(() => creator.state, patiently).toEqual(['1:number', '1:number']);
 
-  // An upgrade needs a majority of the voters, so the old page gives up its vote.
+  // An upgrade needs a majority of the voters, so the old creator gives up its vote.
   creator.close();
   await expect.poll(() => page.members.list.find(({ id }) => id === page.memberId)?.kind, patiently).toBe('voter');
-  const old = await oldHost.join(first, creator.invite);
   await old.propose(1);
   const writeUntilRefused = async (): Promise<void> => {
     for (;;) await old.propose(1);
