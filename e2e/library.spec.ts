@@ -1,4 +1,5 @@
 /** The library in bare pages, over real WebRTC and IndexedDB. */
+import { decodeLogCommand, isCommand } from '../src/machine/log-command.ts';
 import { decodeEntries, decodeJournal, isFencingRecord } from '../src/storage/record-format.ts';
 import { expect, test } from './fixtures.ts';
 import { type ListMember, openBeside } from './library.ts';
@@ -42,7 +43,8 @@ async function stored({ page }: ListMember): Promise<{ term: number; vote: strin
     ...records.flatMap((record, i) => decodeEntries(keys[i] ?? 0, Uint8Array.from(record))),
     ...states.flatMap(({ change }) => change.entries),
   ];
-  return { term, vote, commands: entries.filter(({ kind }) => kind === 'command').length };
+  const commands = entries.filter((it) => it.kind === 'command' && isCommand(decodeLogCommand(it.data).payload));
+  return { term, vote, commands: commands.length };
 }
 
 test('a reloaded tab gets its member id, term and log from IndexedDB, and catches up @smoke', async ({
