@@ -35,7 +35,10 @@ export interface ApplyContext {
    * display and calendar dates, never for durations: it can be wrong and can run backwards.
    */
   readonly wallTime: number;
-  /** The member that proposed the command; `'due'` for a scheduled command. */
+  /**
+   * The member id that the sending tab had at its first command; `'due'` for a scheduled command. It identifies neither
+   * a tab nor a user: the id passes between the tabs of a browser, and the tab's `group.memberId` can change.
+   */
   readonly proposer: NodeId;
   /**
    * The authenticated user who proposed the command (the current user in optimistic state). Undefined without `may`.

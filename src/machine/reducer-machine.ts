@@ -54,7 +54,7 @@ import { encodeDue } from './schedule.ts';
 import type { GroupRegion, RunOptions } from './seal.ts';
 import { sectionsOf, StateReader } from './state-chunks.ts';
 import { type DigestWork, StateHasher } from './state-digest.ts';
-import { validateSchema, parse, parseUnchanged } from './schema.ts';
+import { checkAtSender, validateSchema, parse, parseUnchanged } from './schema.ts';
 
 const noData = new Uint8Array(0);
 
@@ -208,7 +208,9 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
   }
 
   encode(command: unknown): Uint8Array {
-    return encodeBounded(this.validate(command));
+    const valid = this.validate(command);
+    checkAtSender(this.#options.command, valid);
+    return encodeBounded(valid);
   }
 
   decode(body: Uint8Array, version: number = this.version): Command {

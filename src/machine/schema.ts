@@ -21,6 +21,17 @@ export class CommandRefused extends Error {
 /** A Standard Schema whose output type is the machine's command type. */
 export type CommandSchema<Command> = StandardSchemaV1<unknown, Command>;
 
+/** Lets the schema of a built-in machine demand more of a new command than of one in the log. */
+interface SenderCheck {
+  /** Throws if the command must not be sent. No member calls it for a log entry, whose meaning must not change. */
+  readonly checkAtSender?: (command: unknown) => void;
+}
+
+/** Runs the schema's `SenderCheck`, if it has one. */
+export function checkAtSender(schema: object | undefined, command: unknown): void {
+  (schema as SenderCheck | undefined)?.checkAtSender?.(command);
+}
+
 /**
  * Checks that an argument is a Standard Schema. It does not require an object, because some libraries' schemas are
  * functions.

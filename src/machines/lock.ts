@@ -7,6 +7,7 @@ import { orInvalid } from '../arguments.ts';
 import type { Table } from '../encoding/immutable-sorted-map.ts';
 import type { ApplyContext } from '../machine/machine.ts';
 import { type Applied, defineMachine, type ReducerMachine } from '../machine/reducer.ts';
+import { currentSeal } from '../machine/rules-scope.ts';
 import { checkedBy } from '../machine/schema.ts';
 import { checkText, checkWhole, fieldsOf, maxTtlMs } from './checks.ts';
 import { emptyTable } from './empty-table.ts';
@@ -19,10 +20,11 @@ export type LockCommand =
       /** The lock's name, 1 to 1,000 characters. */
       readonly name: string;
       /**
-       * Identifies the holder, 1 to 200 characters. Default: the id of the proposing member. If this owner already
-       * holds the lock, `acquire` renews it and keeps the token.
+       * Identifies the holder, 1 to 200 characters. If this owner already holds the lock, `acquire` renews it and keeps
+       * the token, so give each tab its own, such as one `crypto.randomUUID()` for each page load. `group.memberId`
+       * does not identify a tab: it passes from one to another.
        */
-      readonly owner?: string;
+      readonly owner: string;
       /** How long the lock is held unless renewed, in milliseconds: 1 ms to one day. */
       readonly ttlMs: number;
       /** Whether to queue for the lock if another owner holds it. Default: false. */
@@ -32,7 +34,7 @@ export type LockCommand =
   | { readonly op: 'renew'; readonly name: string; readonly token: number }
   | { readonly op: 'release'; readonly name: string; readonly token: number }
   /** Stops waiting for the lock. */
-  | { readonly op: 'leave'; readonly name: string; readonly owner?: string }
+  | { readonly op: 'leave'; readonly name: string; readonly owner: string }
   /** Does nothing except advance the machine's time, so that expired locks are released. */
   | { readonly op: 'tick' };
 
@@ -49,7 +51,7 @@ export type LockResult =
 
 /** An owner that is waiting for a lock. */
 export interface Waiter {
-  /** The `owner` of the `acquire` command, or the id of the proposing member if it named none. */
+  /** The `owner` of the `acquire` command. */
   readonly owner: string;
   /** The requested lock duration, in milliseconds. */
   readonly ttlMs: number;
@@ -85,7 +87,8 @@ export function lock(
   options: ExpiryOptions | number = {},
 ): ReducerMachine<LockState, LockCommand, LockResult> {
   const initial: LockState = { locks: emptyTable(), token: 0, nextEnd: null };
-  return defineMachine({ name, initial, command: checkedBy(check), apply, ...expiryOf(options) });
+  const command = { ...checkedBy(check), checkAtSender: demandOwner };
+  return defineMachine({ name, initial, command, apply, ...expiryOf(options) });
 }
 
 /**
@@ -110,6 +113,14 @@ function check(command: unknown): asserts command is LockCommand {
   else if (op !== 'leave') throw new Error('op must be acquire, renew, release, leave or tick');
 }
 
+function demandOwner(command: LockCommand): void {
+  if ((command.op !== 'acquire' && command.op !== 'leave') || ownerIn(command) !== undefined) return;
+  throw new Error(`${command.op} needs an \`owner\` that no other tab uses, such as one crypto.randomUUID() per page`);
+}
+
+/** A stored command may have no `owner`. Its proposer is the owner then. */
+const ownerIn = (command: { readonly owner?: string }): string | undefined => command.owner;
+
 function apply(
   before: LockState,
   command: LockCommand,
@@ -120,12 +131,13 @@ function apply(
   const { name } = command;
   const held = state.locks.get(name);
   if (command.op === 'acquire') {
-    const { ttlMs, wait = false, owner = proposer } = command;
+    const { ttlMs, wait = false } = command;
+    const owner = ownerIn(command) ?? proposer;
     return acquire(state, name, held, { owner, ttlMs }, time, wait);
   }
   if (held === undefined) return { state, result: { kind: 'not-held' } };
   if (command.op === 'leave') {
-    const { owner = proposer } = command;
+    const owner = ownerIn(command) ?? proposer;
     const queue = held.queue.filter((waiter) => waiter.owner !== owner);
     return { state: withLock(state, name, { ...held, queue }), result: { kind: 'not-held' } };
   }
@@ -176,16 +188,17 @@ function passOn(state: LockState, name: string, { queue }: Lock, since: number):
 }
 
 /**
- * Releases expired locks to their next waiters. A waiter's TTL starts at the moment of expiry, even if this command
- * comes later.
+ * Releases expired locks to their next waiters. A waiter's TTL starts with this command, so that a state shows it as
+ * the holder. Before a group's seal it starts at the expiry, and may be over already (C33).
  */
 function endHolders(state: LockState, time: number): LockState {
   if (state.nextEnd === null || state.nextEnd > time) return state;
+  const isSealed = currentSeal() !== null;
   let left = state;
   for (const [name, lock] of state.locks) {
     let held: Lock | undefined = lock;
     while (held !== undefined && held.until <= time) {
-      left = passOn(left, name, held, held.until);
+      left = passOn(left, name, held, isSealed ? time : held.until);
       held = left.locks.get(name);
     }
   }

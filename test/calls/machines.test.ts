@@ -32,7 +32,7 @@ const ofMachines: Readonly<Record<string, Call>> = {
   counter: { right: ['count'] },
   keyValue: { right: ['settings', { autoExpire: true }] },
   lock: { right: ['locks', { autoExpire: true }] },
-  lockOf: { right: [after(lock(), { op: 'acquire', name: 'door', ttlMs: 5 }), 'door'] },
+  lockOf: { right: [after(lock(), { op: 'acquire', name: 'door', owner: 'ann', ttlMs: 5 }), 'door'] },
   messagesAfter: { right: [after(chat(), { say: 'hello', as: 'Ann' }), 0, 10] },
   queue: { right: ['work', { autoExpire: true }] },
   valueOf: { right: [after(keyValue(), { op: 'put', key: 'b', value: 1 }), 'b'] },

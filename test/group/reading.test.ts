@@ -20,7 +20,7 @@ test('group.time() gives the remaining duration of a lock, even when the wall cl
   const { leader, followers } = world.gather();
   const group = world.group(followers[0] ?? '');
   expect(group.time()).toBe(world.clock.wallTime());
-  const held = await world.value(group.propose({ op: 'acquire', name: 'door', ttlMs: 10_000 }));
+  const held = await world.value(group.propose({ op: 'acquire', name: 'door', owner: 'ann', ttlMs: 10_000 }));
   if (held.kind !== 'held') throw new Error(held.kind);
   world.clock.wallOffset += 365 * 86_400_000;
   world.clock.pass(4000);

@@ -9,6 +9,7 @@ import type { SessionId } from '../../src/machine/log-command.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { commandEntry } from '../machine/log.ts';
+import { sealTerms } from '../machine/single-log.ts';
 import { collectWarnings } from '../warnings.ts';
 
 /** The context that the model gets with each command. */
@@ -41,6 +42,7 @@ export function agreesWithModel<State, Command, Result>(
   command: fc.Arbitrary<Command>,
   newModel: () => Model<State, Command, Result>,
   runs = 100,
+  isSealed = false,
 ): void {
   const step: fc.Arbitrary<Step<Command>> = fc.record({
     command,
@@ -48,7 +50,9 @@ export function agreesWithModel<State, Command, Result>(
     later: fc.integer({ min: 0, max: 40 }),
     isRestored: fc.boolean(),
   });
-  const property = fc.property(fc.array(step, { maxLength: 80 }), (steps) => follow(machine, newModel(), steps));
+  const property = fc.property(fc.array(step, { maxLength: 80 }), (steps) =>
+    follow(machine, newModel(), steps, isSealed),
+  );
   fc.assert(property, { numRuns: runs });
   // Some random commands are never applied, which causes a warning.
   collectWarnings();
@@ -65,8 +69,10 @@ export function follow<State, Command, Result>(
   machine: MachineDefinition<State, Command, Result>,
   model: Model<State, Command, Result>,
   steps: readonly Step<Command>[],
+  isSealed = false,
 ): void {
   let replica = new ReplicatedMachine(machine);
+  if (isSealed) replica.sealing.restored({ kind: 'sealed', seal: { ...sealTerms, index: 0, version: 1 } }, null);
   let time = 0;
   steps.forEach(({ command, proposer, later, isRestored }, i) => {
     // Group time starts at the wall time of the first command. Later wall times jump, which must not affect it.

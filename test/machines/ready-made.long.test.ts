@@ -170,7 +170,7 @@ describe('the key-value machine', () => {
 
 describe('the lock', () => {
   const names = fc.constantFrom('x', 'y');
-  const owner = fc.option(fc.constantFrom('somebody', 'somebody else'), { nil: undefined });
+  const owner = fc.constantFrom('ann', 'ben', 'cy', 'dee');
   const token = fc.integer({ min: 1, max: 12 });
   const command: fc.Arbitrary<LockCommand> = fc
     .oneof(
@@ -198,7 +198,7 @@ describe('the lock', () => {
     queue: { owner: string; ttlMs: number }[];
   }
 
-  const model = (): Model<LockState, LockCommand, LockResult> => {
+  const model = (isSealed: boolean): Model<LockState, LockCommand, LockResult> => {
     const locks = new Map<string, Held>();
     let last = 0;
     const grant = (name: string, who: { owner: string; ttlMs: number }, since: number, queue: Held['queue']): Held => {
@@ -214,19 +214,19 @@ describe('the lock', () => {
     const passTime = (time: number): void => {
       for (const name of [...locks.keys()].sort()) {
         for (let held = locks.get(name); held !== undefined && held.until <= time; held = locks.get(name)) {
-          next(name, held, held.until);
+          next(name, held, isSealed ? time : held.until);
         }
       }
     };
     return {
-      apply(command, { time, proposer }) {
+      apply(command, { time }) {
         passTime(time);
         if (command.op === 'tick') return { kind: 'not-held' };
         const held = locks.get(command.name);
         const isHolder = held !== undefined && 'token' in command && held.token === command.token;
         switch (command.op) {
           case 'acquire': {
-            const who = { owner: command.owner ?? proposer, ttlMs: command.ttlMs };
+            const who = { owner: command.owner, ttlMs: command.ttlMs };
             if (held === undefined || held.owner === who.owner) {
               if (held !== undefined) Object.assign(held, who, { until: time + who.ttlMs });
               const { token, until } = held ?? grant(command.name, who, time, []);
@@ -244,7 +244,7 @@ describe('the lock', () => {
             if (isHolder) next(command.name, held, time);
             return { kind: 'not-held' };
           case 'leave':
-            if (held !== undefined) held.queue = held.queue.filter((one) => one.owner !== (command.owner ?? proposer));
+            if (held !== undefined) held.queue = held.queue.filter((one) => one.owner !== command.owner);
             return { kind: 'not-held' };
         }
       },
@@ -255,9 +255,12 @@ describe('the lock', () => {
     };
   };
 
-  test('matches a reference model with one holder, a FIFO queue and increasing fencing tokens', () => {
-    agreesWithModel(lock(), command, model, 300);
-  });
+  test.each([true, false])(
+    'matches a model with one holder, a FIFO queue and increasing tokens, if sealed: %s',
+    (isSealed) => {
+      agreesWithModel(lock(), command, () => model(isSealed), 150, isSealed);
+    },
+  );
 
   test('refuses invalid commands', () => {
     refuses(lock(), [
