@@ -13,8 +13,11 @@ interface LeaderChange {
 const overlapMs = 1_500;
 /** Exceeds a client's pause, so that most clients have a command in flight. */
 const latencyMs = 300;
-/** How long the clients write over slow links before the leader is isolated, in milliseconds. */
-const slowWritingMs = 1_000;
+/**
+ * How long the clients write over slow links before the leader is isolated, in milliseconds. A follower's command takes
+ * three trips until the leader commits it, after which nobody would resend it.
+ */
+const slowWritingMs = 3 * latencyMs - 50;
 /** Exceeds the default election timeout. */
 const failoverMs = 2_500;
 

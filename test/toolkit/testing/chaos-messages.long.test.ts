@@ -25,12 +25,12 @@ test('a broken invariant shows what identifies the command, the state and the fa
       op: 'add',
       tags: Array(99).fill(1),
     }),
-    invariant: (list) => list.length < 4,
+    invariant: (list) => list.length < 2,
   }).then(() => '', String);
   const [headline = '', state = ''] = message.split('\n');
   expect(headline).toMatch(/"key":"k7".*"id":\d+,"op":"add".*96 more.* at index \d+/);
   expect(headline.length).toBeLessThan(700);
-  expect(state.match(/the card with the number/g)).toHaveLength(4);
+  expect(state.match(/the card with the number/g)).toHaveLength(2);
   expect(message).toContain(`${played}\n\nShrunk`);
 });
 

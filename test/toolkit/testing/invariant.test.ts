@@ -2,8 +2,8 @@ import { runInThisContext } from 'node:vm';
 import { describe, expect, test, vi } from 'vitest';
 import { seededRandom } from '../../../src/core/index.ts';
 import type { PersonId } from '../../../src/ids.ts';
-import { defineMachine, type MachineDefinition, type NodeId, Table } from '../../../src/index.ts';
-import { checkMachineHistory, type MachineHistory } from '../../../toolkit/testing/index.ts';
+import { type ApplyContext, defineMachine, type MachineDefinition, type NodeId, Table } from '../../../src/index.ts';
+import { checkMachineHistory, type MachineHistory, withSeal } from '../../../toolkit/testing/index.ts';
 import { checkInvariant } from '../../../toolkit/testing/machine-chaos/invariant.ts';
 import * as timers from '../../../toolkit/testing/real-timers.ts';
 
@@ -42,7 +42,7 @@ const shrunkCommands = ({ evidence }: Failure): unknown => evidence.shrunk?.comm
 
 /** Runs the test in an error's message. It gets only the names that it imports or asks for. */
 function runPasted({ message }: Failure, machine: object, scope: object = {}): void {
-  const modules = { flotilla: { Table }, 'flotilla/core': { seededRandom } };
+  const modules = { flotilla: { Table }, 'flotilla/core': { seededRandom }, 'flotilla/testing': { withSeal } };
   const source = message
     .slice(message.indexOf('// Needs'))
     .replaceAll(/^import (.*) from (.*);$/gm, 'const $1 = modules[$2];');
@@ -85,6 +85,24 @@ describe('a broken invariant', () => {
     expect(failure.message).toMatch(/The command changed:\n {2}state\.c\d+: '\w+' → 'doing'/);
     expect(() => runPasted(failure, machine)).toThrow('the invariant fails at index');
     runPasted(failure, boardWith(3));
+  });
+
+  test.each<[string, (context: ApplyContext) => number, boolean]>([
+    ['`context.random`', ({ random }) => random.below(1e9), false],
+    ['`Math.random`', () => Math.random(), true],
+  ])("prints a test that repeats a sealed group's %s", (_, draw, needsSeal) => {
+    const machine = defineMachine({
+      name: 'dice',
+      initial: 0,
+      apply: (_state, _command, context) => ({ state: draw(context), result: null }),
+    });
+    const seal = { timeZone: 'UTC', locale: 'en-US', seed: [3, 4], index: 0, version: 1, options: null };
+    const history = historyOf(machine, [{ seal }]);
+    let drawn = 0;
+    checkInvariant(history, (state) => void (drawn = state));
+    const failure = failureOf(history, (state) => state !== drawn);
+    expect(failure.message.includes('withSeal')).toBe(needsSeal);
+    expect(() => runPasted(failure, machine, { drawn })).toThrow('the invariant fails at index 1');
   });
 
   test('loses commands that cancel each other', () => {

@@ -249,10 +249,15 @@ describe('runChaos with a machine', () => {
   test.each([
     ['Date', () => new Date().getFullYear()],
     ['Math.random', () => Math.random()],
-  ])('gives no verdict for a reducer that uses %s', async (_, draw) => {
-    const machine = defineMachine({ name: 'impure', initial: 0, apply: (state) => ({ state, result: draw() }) });
-    const { history } = await runChaos(await openCluster({ machine }), { ...run, machine, command: () => null });
-    const { verdict, explanation } = checkMachineHistory(history);
+  ])('replays a reducer that uses %s, and gives no verdict with `pinned: false`', async (_, draw) => {
+    const check = async (options: { pinned?: false }) => {
+      const apply = (state: number) => ({ state, result: draw() });
+      const machine = defineMachine({ name: 'impure', initial: 0, apply, ...options });
+      const short = { ...run, durationMs: 1000, machine, command: () => null };
+      return checkMachineHistory((await runChaos(await openCluster({ machine }), short)).history);
+    };
+    expect((await check({})).verdict).toBe('linearizable');
+    const { verdict, explanation } = await check({ pinned: false });
     expect(verdict).toBe('inconclusive');
     expect(explanation).toContain('not deterministic');
   });

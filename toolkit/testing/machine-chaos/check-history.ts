@@ -71,7 +71,7 @@ function judge(history: AnyHistory, replayed: Replay, placement: Placement): [Ma
   const { steps } = replayed;
   const [first, second] = firstNondeterministic(history, replayed) ?? [];
   if (first?.applied) {
-    const remedy = 'Use `context.time` and `context.random` instead of `Date` and `Math.random`';
+    const remedy = 'Look for a variable outside the state, and with `pinned: false` for `Date` and `Math.random`';
     const lines = [
       `the reducer is not deterministic for ${describeCommand(first.applied.logged)}. ${remedy}`,
       ...listDifferences('state', first.state, second?.state, ', and then '),
@@ -112,7 +112,7 @@ function wrongEntry(steps: readonly Step[]): string | undefined {
     return (
       `for ${describeCommand(logged)} a member computed ${describeOutcome(outcome)}, but the reducer gives ` +
       `${describeOutcome(expected)}. A command was applied twice or skipped, or the member's reducer behaves ` +
-      'differently: it is other code, or depends on the locale or the time zone' +
+      'differently: it is other code, or has `utc: false` and depends on the locale or the time zone' +
       contrastOutcomes(outcome, expected)
     );
   }

@@ -1,6 +1,9 @@
 /** Checks the `invariant` option of `runChaos`. It finds the reducer's own bugs, which the model shares. */
 import { reasonOf } from '../../../src/machine/committed-command.ts';
-import { randomAt } from '../../../src/machine/machine.ts';
+import { seededRandom } from '../../../src/core/random.ts';
+import { randomSeedAt } from '../../../src/machine/machine.ts';
+import { withSeal } from '../../../src/machine/rules-scope.ts';
+import type { Seal } from '../../../src/machine/seal.ts';
 import { isPromise } from '../../../src/realms.ts';
 import { shortText } from '../../linearizability/explanation.ts';
 import { haveSameContent, listDifferences } from '../difference.ts';
@@ -116,7 +119,10 @@ function explainByShrinking(reducer: Reducer, invariant: Invariant, replayed: Re
     .flatMap(({ applied }): AnyLogged[] => (applied?.expected.kind === 'done' ? [applied.logged] : []));
   const holds = (state: unknown): boolean => violationOf(invariant, state) === null;
   const shrunk = shrink(reducer, { start: steps[first]?.state, commands }, holds);
-  const violation = shrunk && runAsPrinted(reducer, invariant, shrunk);
+  // Most reducers do without the group's time zone and `Math.random`, and get a test without the seal.
+  const plain = shrunk && runAsPrinted(reducer, invariant, shrunk, null);
+  const seal = plain === null ? (shrunk?.commands.at(-1)?.seal ?? null) : null;
+  const violation = plain ?? (shrunk && seal && runAsPrinted(reducer, invariant, shrunk, seal));
   if (shrunk === null || violation === null) {
     return { lines: [`${notReproduced} The reducer or the invariant is probably not deterministic.`] };
   }
@@ -124,6 +130,7 @@ function explainByShrinking(reducer: Reducer, invariant: Invariant, replayed: Re
     ...shrunk,
     isFromInitial: haveSameContent(shrunk.start, reducer.initial),
     usesRandom: replayed.contextUsed.has('random'),
+    seal,
     invariant,
     returnsProblem: violation.returned !== false,
   });
@@ -140,13 +147,19 @@ function explainByShrinking(reducer: Reducer, invariant: Invariant, replayed: Re
 }
 
 /** Does what the printed test does, which calls the reducer directly. Returns null unless only its last step fails. */
-function runAsPrinted(reducer: Reducer, invariant: Invariant, { start, commands }: Counterexample): Violation | null {
+function runAsPrinted(
+  reducer: Reducer,
+  invariant: Invariant,
+  { start, commands }: Counterexample,
+  seal: Seal | null,
+): Violation | null {
   let state = start;
   for (const logged of commands) {
     if (violationOf(invariant, state) !== null) return null;
-    const context = { ...contextOf(logged), random: randomAt(logged.index, logged.term) };
+    const random = seededRandom(...randomSeedAt(logged.index, logged.term, logged.seal ?? null));
+    const apply = (): unknown => reducer.apply(state, logged.command, { ...contextOf(logged), random }).state;
     try {
-      ({ state } = reducer.apply(state, logged.command, context));
+      state = seal === null ? apply() : withSeal(seal, apply);
     } catch {
       return null;
     }

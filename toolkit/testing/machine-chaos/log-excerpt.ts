@@ -3,6 +3,7 @@ import type { Index } from '../../../src/core/types.ts';
 import type { RaftError } from '../../../src/errors.ts';
 import type { Group } from '../../../src/group/group.ts';
 import { proposalIn } from '../../../src/machine/command-ids.ts';
+import { sealAt } from '../../../src/machine/seal.ts';
 import type { LoggedCommand } from './machine-history.ts';
 
 /** What a member has applied since some index. */
@@ -47,7 +48,12 @@ function commandsFrom<State, Command, Result>(
     for (let next = member.committed(from); next !== null; next = member.committed(next.index + 1)) {
       const entry = next.isDue === true ? undefined : member.components.raft.entryAt(next.index);
       const proposal = entry && proposalIn(entry);
-      commands.push({ ...next, proposal: proposal ? `${proposal.session}#${proposal.sequence}` : null });
+      const seal = sealAt(member.components.machine.seal, next.index);
+      commands.push({
+        ...next,
+        proposal: proposal ? `${proposal.session}#${proposal.sequence}` : null,
+        ...(seal && { seal }),
+      });
     }
   } catch (error) {
     // `instanceof` would fail in a page, which bundles its own copy of the class.

@@ -3,6 +3,7 @@ import type { Index } from '../../../src/core/types.ts';
 import type { RaftErrorCode } from '../../../src/errors.ts';
 import type { CommittedCommand } from '../../../src/machine/committed-command.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
+import type { Seal } from '../../../src/machine/seal.ts';
 
 /** How a recorded call ended. */
 export type CallOutcome<Value> =
@@ -42,6 +43,8 @@ export type MachineCall<State, Command, Result> = ProposeCall<Command, Result> |
 export type LoggedCommand<Command, Result> = CommittedCommand<Command, Result> & {
   /** The proposal's session and sequence number; null for a scheduled command, or if its entry was compacted. */
   readonly proposal: string | null;
+  /** The time zone, locale and random seed with which the command has run; absent in an unsealed group. */
+  readonly seal?: Seal;
 };
 
 /** Commands that the members compacted before they were recorded. The log continues from `state`, at `index`. */

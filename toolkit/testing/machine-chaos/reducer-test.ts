@@ -3,12 +3,15 @@ import { Script } from 'node:vm';
 import { isTable } from '../../../src/encoding/immutable-sorted-map.ts';
 import { randomSeedAt } from '../../../src/machine/machine.ts';
 import { isDate } from '../../../src/machine/plain-data.ts';
+import type { Seal } from '../../../src/machine/seal.ts';
 import type { AnyLogged, Counterexample } from './shrink.ts';
 
 export interface ReducerTest extends Counterexample {
   readonly isFromInitial: boolean;
   /** Whether the reducer reads `context.random`. */
   readonly usesRandom: boolean;
+  /** The seal that the failure needs; null if a direct call of the reducer shows it. */
+  readonly seal: Seal | null;
   readonly invariant: (state: never) => unknown;
   /** Whether the invariant fails by returning something other than false, such as a message. */
   readonly returnsProblem: boolean;
@@ -33,10 +36,13 @@ export function formatReducerTest(test: ReducerTest): string {
   const steps = test.commands.flatMap((logged) => {
     const fields = fieldsOf(contextOf(logged), imports);
     if (test.usesRandom)
-      fields.push(`random: seededRandom(${randomSeedAt(logged.index, logged.term, null).join(', ')})`);
+      fields.push(`random: seededRandom(${randomSeedAt(logged.index, logged.term, logged.seal ?? null).join(', ')})`);
     return [`    [${literal(logged.command, imports)},`, `      { ${fields.join(', ')} }],`];
   });
   const start = test.isFromInitial ? 'machine.initial' : literal(test.start, imports);
+  const call = 'machine.apply(state, command, context)';
+  if (test.seal !== null) imports.add("import { withSeal } from 'flotilla/testing';");
+  const seal = test.seal === null ? [] : [`  const seal = ${literal(test.seal, imports)};`];
   const invariant = sourceOf(test.invariant);
   const needed = invariant === null ? 'your `invariant`' : 'whatever the invariant uses';
   const isBroken = test.returnsProblem ? '![true, undefined].includes(invariant(state))' : 'invariant(state) === false';
@@ -45,13 +51,14 @@ export function formatReducerTest(test: ReducerTest): string {
     ...imports,
     'test(`${machine.name} keeps its invariant`, () => {',
     ...(invariant === null ? [] : [`  const invariant = ${invariant};`]),
+    ...seal,
     '  const steps = [',
     ...steps,
     '  ];',
     `  let state = ${start};`,
     '  for (const [command, context] of steps) {',
     '    try {',
-    '      state = machine.apply(state, command, context).state;',
+    `      state = ${test.seal === null ? call : `withSeal(seal, () => ${call})`}.state;`,
     '    } catch {',
     '      // A rejected command changes nothing.',
     '    }',

@@ -19,6 +19,7 @@ import { canonical, canonicalInput } from '../../../src/machine/plain-data.ts';
 import { differenceOf } from '../../../src/machine/plain-difference.ts';
 import type { ReducerMachine } from '../../../src/machine/reducer.ts';
 import type { ReleaseMachine } from '../../../src/machine/releases/release-machine.ts';
+import { withSeal } from '../../../src/machine/rules-scope.ts';
 import { withShiftedDate } from '../../../src/nondeterminism.ts';
 import type { LoggedCommand, MachineHistory } from './machine-history.ts';
 
@@ -84,7 +85,7 @@ export function replay({ machine, start, log }: MachineHistory<unknown, unknown,
   return { steps, contextUsed };
 }
 
-/** Applies a logged command with its context. Adds the fields that the reducer reads to `contextUsed`. */
+/** Applies a logged command with its context and its seal. Adds the fields that the reducer reads to `contextUsed`. */
 export function applyLogged(
   reducer: Reducer,
   state: unknown,
@@ -108,7 +109,9 @@ export function applyLogged(
     return reducer.apply(state, command, watched);
   };
   try {
-    const applied = reducer.pinningOf?.(version) === 'own' ? withPins(watched, apply) : apply();
+    const applied = withSeal(logged.seal ?? null, () =>
+      reducer.pinningOf?.(version) === 'own' ? withPins(watched, apply) : apply(),
+    );
     if (applied.state === undefined) throw new TypeError('the reducer returned no state');
     return { state: canonical(applied.state), expected: { kind: 'done', value: canonical(applied.result) } };
   } catch (cause) {
@@ -126,13 +129,16 @@ function rejectionFor(cause: unknown): Expected {
 
 /** Returns whether `due` asks for this command in this state, at the command's time. */
 export function isScheduled(reducer: Reducer, state: unknown, logged: LoggedCommand<unknown, unknown>): boolean {
-  try {
+  const isDue = (): boolean => {
     const due = reducer.dueIn(state, logged.version);
     return (
       due !== null &&
       due.at <= logged.time &&
       differenceOf(decodeAt(reducer, due.command, logged), logged.command) === null
     );
+  };
+  try {
+    return withSeal(logged.seal ?? null, isDue);
   } catch {
     return false;
   }
