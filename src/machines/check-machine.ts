@@ -16,6 +16,7 @@ import { NotPlain } from '../machine/plain-data.ts';
 import { differenceOf } from '../machine/plain-difference.ts';
 import type { ReducerMachine } from '../machine/reducer.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
+import { withSeal } from '../machine/rules-scope.ts';
 import {
   checksumOf,
   differenceOfPoints,
@@ -26,6 +27,7 @@ import {
   outcomeOf,
   restoredFrom,
   type Step,
+  testSeal,
 } from './checked-replica.ts';
 import { findDateDependence } from './date-dependence.ts';
 import { describeEnvironmentDependence } from './environment-dependence.ts';
@@ -91,7 +93,8 @@ const aHistory = validator('a non-empty array of commands', (given) => Array.isA
 /**
  * Tests that a machine is deterministic, serializable and does not mutate its arguments. Applies the commands three
  * times (once restoring from a snapshot before every command) and compares results and states after each command. The
- * system clock advances between runs, which exposes machines that read it. Commands come from three members, one second
+ * rules run as in a new group, with the log's clock and random numbers, and this computer's time zone and locale. The
+ * system clock advances between runs, which exposes machines that still read it. Commands come from three members, one second
  * apart; with `may`, from an owner and two editors. The state is serialized several times per command, so pass a few
  * hundred commands at most. Scheduled commands are applied at their times, also after the last command.
  *
@@ -108,6 +111,13 @@ export function checkMachine<State, Command, Result>(
 ): MachineReport {
   validateMachine(machine, 'machine');
   aHistory(commands, 'commands');
+  return withSeal(testSeal(machine), () => checkAll(machine, commands));
+}
+
+function checkAll<State, Command, Result>(
+  machine: MachineDefinition<State, Command, Result>,
+  commands: readonly Command[],
+): MachineReport {
   const firstCalls = new FirstCalls();
   const inTurn = checkPass(machine, commands, 'in-turn', firstCalls);
   const passes = [inTurn];

@@ -6,7 +6,10 @@ import { type CommandPolicy, openCommandPolicy } from '../machine/command-policy
 import type { CommandOutcome, MachineDefinition } from '../machine/machine.ts';
 import { differenceOf } from '../machine/plain-difference.ts';
 import type { ReducerMachine } from '../machine/reducer.ts';
+import { hostRegion } from '../machine/region.ts';
 import { ReplicatedMachine } from '../machine/replicated-machine.ts';
+import { currentSeal } from '../machine/rules-scope.ts';
+import type { Seal } from '../machine/seal.ts';
 
 /** The observable state of one replica after a command: the command's outcome, the state and a snapshot checksum. */
 export interface Observation {
@@ -36,13 +39,23 @@ const fixedAuthors: CommandPolicy = {
   },
 };
 
-/** Creates a replica of a three-member group. */
+/** Returns a seal like that of a group that this computer creates, but with a fixed seed; null for a byte machine. */
+export function testSeal({
+  version,
+  sealedOptionsOf,
+}: Pick<MachineDefinition<unknown, unknown, unknown>, 'version' | 'sealedOptionsOf'>): Seal | null {
+  return sealedOptionsOf === undefined ? null : { ...hostRegion(), seed: [0, 0], index: 0, version, options: null };
+}
+
+/** Creates a replica of a three-member group that has the current seal. */
 export function newReplica<State, Command, Result>(
   machine: MachineDefinition<State, Command, Result>,
 ): ReplicatedMachine<State, Command, Result> {
   const policy = machine.hasPeople === undefined ? openCommandPolicy : fixedAuthors;
   const replica = new ReplicatedMachine(machine, undefined, policy);
   if (machine.hasDue?.(machine.version)) replica.dueSince = machine.version;
+  const seal = currentSeal();
+  if (seal) replica.sealing.state = { kind: 'sealed', seal };
   return replica;
 }
 

@@ -17,9 +17,9 @@ interface State {
 
 const empty: State = { items: [] };
 
-/** Runs `checkMachine` with four commands on a machine whose reducer is `step`. */
+/** Runs `checkMachine` with four commands on a machine whose reducer is `step`, and reads the real clock. */
 const keeping = (step: (state: State, command: unknown) => Applied<State, unknown>): MachineReport =>
-  checkMachine(defineMachine({ name: 'keeping', initial: empty, apply: step }), ['a', 'b', 'c', 'd']);
+  checkMachine(defineMachine({ name: 'keeping', initial: empty, apply: step, pinned: false }), ['a', 'b', 'c', 'd']);
 
 const add = (state: State, item: unknown, result: unknown = null): Applied<State, unknown> => ({
   state: { ...state, items: [...state.items, item] },
@@ -62,6 +62,12 @@ describe('checkMachine', () => {
     const { divergences } = keeping((state) => add(state, Number(new Date(0).constructor === Date)));
     expect(divergences).toEqual([]);
     expect(new Date(0).constructor).toBe(Date);
+  });
+
+  test('passes a reducer that reads the clock and `Math.random`, as a sealed group runs it', () => {
+    const apply = (state: State) => add(state, Date.now(), Math.random());
+    const report = checkMachine(defineMachine({ name: 'dice', initial: empty, apply }), ['a', 'b']);
+    expect([report, warnings]).toEqual([{ rejected: 0, divergences: [] }, []]);
   });
 
   test('finds a machine that reads the clock', () => {
@@ -238,6 +244,7 @@ describe.each(['real', 'fake'])("a reducer and today's date, with %s timers", (t
     const logged: Date[] = [];
     const machine = defineMachine({
       name: 'diary',
+      pinned: false,
       initial: [] as unknown[],
       apply(state, due: Date, { time, wallTime }) {
         logged.push(new Date());

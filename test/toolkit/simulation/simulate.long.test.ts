@@ -15,9 +15,11 @@ interface Raffle {
 /** A winner is drawn with every tenth ticket. */
 function raffle(
   draw: (bound: number, random: { below(bound: number): number }) => number,
+  pinned?: false,
 ): MachineDefinition<Raffle, string, number> {
   return defineMachine<Raffle, string, number>({
     name: 'raffle',
+    ...(pinned === false && { pinned }),
     initial: { tickets: [], winner: null },
     apply({ tickets, winner }, name, { random }) {
       const sold = [...tickets, name];
@@ -27,7 +29,8 @@ function raffle(
   });
 }
 
-const planted = raffle((bound) => Math.floor(Math.random() * bound));
+const roll = (bound: number): number => Math.floor(Math.random() * bound);
+const planted = raffle(roll, false);
 const fixed = raffle((bound, random) => random.below(bound));
 
 function options(
@@ -45,6 +48,10 @@ function options(
 }
 
 describe('simulate', () => {
+  it('runs a reducer as in a sealed group, where `Math.random` is the same for every member', () => {
+    expect(simulate(options(raffle(roll), 1)).violation).toBeNull();
+  });
+
   it('finds a nondeterministic machine, and reports the events that led to the violation', () => {
     const { violation, story } = simulate(options(planted, 1));
     expect(violation?.invariant).toBe('S5');

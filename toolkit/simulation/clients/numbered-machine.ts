@@ -1,5 +1,11 @@
-/** Wraps a machine so that each command has a unique number, which is encoded in four bytes before the command. */
+/**
+ * Wraps a machine so that each command has a unique number, which is encoded in four bytes before the command. A reducer
+ * runs as in a sealed group, although the simulated members append no seal.
+ */
 import type { Due, MachineDefinition, MachineInstance, Restorer } from '../../../src/machine/machine.ts';
+import { withSeal } from '../../../src/machine/rules-scope.ts';
+import type { Seal } from '../../../src/machine/seal.ts';
+import { testSeal } from '../../../src/machines/checked-replica.ts';
 
 export interface Numbered<Command> {
   /** The command's unique number, an integer in [0, 2^32). Every scheduled command has 0. */
@@ -16,6 +22,7 @@ export class NumberedMachine<State, Command, Result> implements MachineDefinitio
   readonly hasPeople: MachineDefinition<State, Command, Result>['hasPeople'];
   readonly hasDue: MachineDefinition<State, Command, Result>['hasDue'];
   readonly #machine: MachineDefinition<State, Command, Result>;
+  readonly #seal: Seal | null;
 
   constructor(machine: MachineDefinition<State, Command, Result>) {
     this.name = machine.name;
@@ -24,25 +31,26 @@ export class NumberedMachine<State, Command, Result> implements MachineDefinitio
     this.hasPeople = machine.hasPeople;
     this.hasDue = machine.hasDue;
     this.#machine = machine;
+    this.#seal = testSeal(machine);
   }
 
   forProposals(version: number): ReturnType<MachineDefinition<State, Command, Result>['forProposals']> {
     const maker = this.#machine.forProposals(version);
-    return { version: maker.version, encode: (numbered) => encodeWith(maker, numbered) };
+    return { version: maker.version, encode: (numbered) => withSeal(this.#seal, () => encodeWith(maker, numbered)) };
   }
 
   validate(numbered: unknown): Numbered<Command> {
     const { id, command } = numbered as Numbered<unknown>;
-    return { id, command: this.#machine.validate(command) };
+    return { id, command: withSeal(this.#seal, () => this.#machine.validate(command)) };
   }
 
   encode(numbered: unknown): Uint8Array {
-    return encodeWith(this.#machine, numbered);
+    return withSeal(this.#seal, () => encodeWith(this.#machine, numbered));
   }
 
   decode(body: Uint8Array): Numbered<Command> {
     const id = new DataView(body.buffer, body.byteOffset).getUint32(0);
-    return { id, command: this.#machine.decode(body.subarray(headBytes)) };
+    return { id, command: withSeal(this.#seal, () => this.#machine.decode(body.subarray(headBytes))) };
   }
 
   decodeResult(value: Uint8Array): Result {
@@ -50,12 +58,12 @@ export class NumberedMachine<State, Command, Result> implements MachineDefinitio
   }
 
   create(version: number): MachineInstance<State, Result> {
-    return withoutNumbers(this.#machine.create(version));
+    return withoutNumbers(this.#machine.create(version), this.#seal);
   }
 
   restorer(version: number, form: number, index?: number): Restorer<MachineInstance<State, Result>> {
     const restorer = this.#machine.restorer(version, form, index);
-    return { add: (section) => restorer.add(section), end: () => withoutNumbers(restorer.end()) };
+    return { add: (section) => restorer.add(section), end: () => withoutNumbers(restorer.end(), this.#seal) };
   }
 }
 
@@ -71,9 +79,12 @@ function withNumber(id: number, inner: Uint8Array): Uint8Array {
   return body;
 }
 
-function withoutNumbers<State, Result>(instance: MachineInstance<State, Result>): MachineInstance<State, Result> {
+function withoutNumbers<State, Result>(
+  instance: MachineInstance<State, Result>,
+  seal: Seal | null,
+): MachineInstance<State, Result> {
   const numberedDue = (version: number): Due<Uint8Array> | null => {
-    const due = instance.due?.(version) ?? null;
+    const due = withSeal(seal, () => instance.due?.(version) ?? null);
     return due && { at: due.at, command: withNumber(0, due.command) };
   };
   const digest = instance.digest?.bind(instance);
@@ -87,8 +98,8 @@ function withoutNumbers<State, Result>(instance: MachineInstance<State, Result>)
     get due() {
       return instance.due && numberedDue;
     },
-    apply: (body, context) => instance.apply(body.subarray(headBytes), context),
-    upgrade: (version) => instance.upgrade(version),
+    apply: (body, context) => withSeal(seal, () => instance.apply(body.subarray(headBytes), context)),
+    upgrade: (version) => withSeal(seal, () => instance.upgrade(version)),
     snapshot: (index) => instance.snapshot(index),
     ...(digest && { digest }),
   };
