@@ -4,7 +4,7 @@
  */
 import { hostOf } from '../../src/ids.ts';
 import { nameIn } from '../../src/group/presence.ts';
-import { type AppliedCommand, describeCommand } from '../../src/machine/committed-command.ts';
+import type { AppliedCommand } from '../../src/machine/committed-command.ts';
 import { type AnyGroup, earlierCommands, type SeenCommand } from './earlier-commands.ts';
 import { diffStates, type StateDiff } from './state-diff.ts';
 import { shorten, textOf } from './value-text.ts';
@@ -96,9 +96,9 @@ export class CommandRecorder {
 
   /** Processes the commands that were applied since the last call, and returns all rows, newest first. */
   update(): readonly CommandRow[] {
-    const { machine } = this.#group.control;
+    const { machine } = this.#group.control.replica().member.components;
     const describe = (command: AppliedCommand, ...states: [unknown, unknown]): SeenCommand => ({
-      committed: describeCommand(machine, command),
+      committed: machine.describe(command),
       states,
     });
     if (this.#fresh.length > 0) this.#add(this.#fresh.splice(0).map((given) => describe(...given)));

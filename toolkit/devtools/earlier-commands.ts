@@ -6,6 +6,8 @@ import { RaftError } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
 import { type CommittedCommand, reasonOf } from '../../src/machine/committed-command.ts';
 import { CommandContext, type MachineDefinition, type MachineInstance } from '../../src/machine/machine.ts';
+import { withSeal } from '../../src/machine/rules-scope.ts';
+import { type Seal, sealAt } from '../../src/machine/seal.ts';
 import { diffStates } from './state-diff.ts';
 
 export type AnyGroup = Group<unknown, unknown, unknown>;
@@ -24,7 +26,7 @@ const sliceMs = 8;
 export async function earlierCommands(group: AnyGroup, count: number, signal: AbortSignal): Promise<SeenCommand[]> {
   const { member } = group.control.replica();
   // After a fork, only the member's definition knows which releases have run.
-  const { definition } = member.components.machine;
+  const { definition, seal } = member.components.machine;
   const machine = definition.fingerprint === undefined ? group.control.machine : definition;
   const { state, appliedIndex } = member;
   function* history(from: number): Generator<AnyCommand> {
@@ -36,7 +38,7 @@ export async function earlierCommands(group: AnyGroup, count: number, signal: Ab
   // Entries that are not commands are rare.
   let from = Math.max(1, appliedIndex - 2 * count);
   try {
-    const replayed = 'apply' in machine ? await replay(machine, history(1), count, signal) : null;
+    const replayed = 'apply' in machine ? await replay(machine, seal, history(1), count, signal) : null;
     // A reducer that is not deterministic reaches another state, and its replay would mislead.
     const last = replayed?.at(-1)?.states;
     if (replayed && last && diffStates(last[1], state).changes.length === 0) return replayed;
@@ -56,6 +58,7 @@ export async function earlierCommands(group: AnyGroup, count: number, signal: Ab
 
 async function replay(
   machine: MachineDefinition<unknown, unknown, unknown>,
+  seal: Seal | null,
   commands: Iterable<AnyCommand>,
   count: number,
   signal: AbortSignal,
@@ -68,12 +71,16 @@ async function replay(
     // In development mode, a fork logs no warnings.
     instance ??= machine.create((version = recorded.version)).fork?.();
     if (instance === undefined || signal.aborted) return [];
-    if (recorded.version > version) instance.upgrade((version = recorded.version));
-    const before = instance.state;
-    // Only edited code can accept a command that was rejected.
-    const isSettled = recorded.kind === 'rejected' && machine.onEdit === undefined;
-    const committed = isSettled ? recorded : applyAgain(machine, instance, recorded);
-    if (seen.push({ committed, states: [before, instance.state] }) > count) seen.shift();
+    const running = instance;
+    const step = withSeal(sealAt(seal, recorded.index), (): SeenCommand => {
+      if (recorded.version > version) running.upgrade((version = recorded.version));
+      const before = running.state;
+      // Only edited code can accept a command that was rejected.
+      const isSettled = recorded.kind === 'rejected' && machine.onEdit === undefined;
+      const committed = isSettled ? recorded : applyAgain(machine, running, recorded);
+      return { committed, states: [before, running.state] };
+    });
+    if (seen.push(step) > count) seen.shift();
     if (performance.now() < sliceEnd) continue;
     await new Promise((resolve) => setTimeout(resolve));
     sliceEnd = performance.now() + sliceMs;

@@ -187,15 +187,13 @@ function inspectorClass(): CustomElementConstructor {
     #parts(group: InspectedGroup, member: MemberPicture): HTMLElement[] {
       const { role, term, vote, leader, commit, applied, durable, log, progress } = member;
       const { members } = group.status().member;
-      const entries = group
-        .log(shownEntries)
-        .map(({ index, term: of, command }) =>
-          element(
-            'li',
-            `${index} · ${of}${command === null ? '' : ` ${textOf(command, 40)}`}`,
-            index > commit ? 'open' : '',
-          ),
-        );
+      const entries = group.log(shownEntries).map(({ index, term: of, command }) => {
+        // The trace labels the fence and the seal.
+        const traced = log.entries[index - log.start.index - 1];
+        const label = traced?.kind === 'command' ? traced.text : undefined;
+        const text = command === null ? label : textOf(command, 40);
+        return element('li', `${index} · ${of}${text === undefined ? '' : ` ${text}`}`, index > commit ? 'open' : '');
+      });
       const others = members.map(({ id, kind, connected, isSelf }) => {
         const known = progress.get(id);
         const match = known === undefined || isSelf ? '' : `, match index ${known.match}`;

@@ -6,13 +6,14 @@
 import { decodeConfiguration } from '../../src/core/configuration.ts';
 import type { TraceContext, TraceDetail, TraceEvent } from '../../src/core/trace.ts';
 import type { Entry, EntryKind, Index, Message, NodeId, Term } from '../../src/core/types.ts';
+import { sealText } from './seal-text.ts';
 
 /** A log entry without its payload. */
 export interface EntryRecord {
   readonly index: Index;
   readonly term: Term;
   readonly kind: EntryKind;
-  /** The voters of a configuration, or the command in human-readable form if that was available. */
+  /** The voters of a configuration, the label of a fence or a seal, or the command in human-readable form if that was available. */
   readonly text?: string;
 }
 
@@ -154,7 +155,7 @@ export function eventRecord(event: TraceEvent, at: number, textOf: TextOf = () =
 
 function entryRecord(entry: Entry, textOf: TextOf): EntryRecord {
   const { index, term, kind } = entry;
-  const text = textOf(entry) ?? (kind === 'configuration' ? votersText(entry) : undefined);
+  const text = textOf(entry) ?? (kind === 'configuration' ? votersText(entry) : sealText(entry));
   return { index, term, kind, ...(text !== undefined && { text }) };
 }
 

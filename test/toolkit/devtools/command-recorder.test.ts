@@ -69,6 +69,14 @@ test('does not show the replay of a nondeterministic reducer', async () => {
   expect(await record(tabs, group)(1)).toEqual([`${author} (you): "a" > 1; unknown`]);
 });
 
+test('replays earlier commands with the random numbers of the sealed group', async () => {
+  const tabs = new Tabs();
+  const machine = defineMachine({ name: 'dice', initial: 0, apply: () => ({ state: Math.random(), result: 1 }) });
+  const group = await tabs.opened(tabs.open(0).create(machine, signalingUrl));
+  await tabs.outcome(group.propose('a'));
+  expect(await record(tabs, group)(1)).toEqual([`${author} (you): "a" > 1; state = ${group.state}`]);
+});
+
 test('names the authenticated author', async () => {
   const tabs = new Browsers();
   const group = await tabs.outcome((await tabs.browser(0)).create(guarded, signalingUrl));
