@@ -143,7 +143,7 @@ const scripts = {
   async crowded(site: HostedSite): Promise<void> {
     const loaded = (): number => site.deps.groups.groups.length;
     const first = await site.createHosted();
-    await first.write('early', 300_000);
+    await first.write('early', 350_000);
     const { invite } = first.board;
     await first.tab.close();
     const pages: Page[] = [];
@@ -151,6 +151,8 @@ const scripts = {
       const page = await site.create();
       pages.push(page);
       await site.until(() => page.isLedByServer || isRefused(page));
+      // The server measures once per second. With the first group, the fifth page's takes it past 75 %.
+      await site.scheduler.sleep(1500);
     }
     const places = pages.length - 1;
     assert.deepEqual([places > 3, loaded(), site.deps.groups.isInUse(first.board.id)], [true, places, false]);
