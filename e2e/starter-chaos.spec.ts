@@ -49,10 +49,10 @@ test('finds a limit that only the page checks, and shrinks the failure @long', a
   expect(Number(/Shrunk from \d+ to (\d+) commands/.exec(output)?.[1]), output).toBeLessThanOrEqual(8);
 });
 
-test('finds Date.now() in a reducer without `pinned` @long', async () => {
+test('finds Date.now() in a reducer with `pinned: false` @long', async () => {
   const output = await firstFailure(
     ['src/board.ts', '{ id, text }, to', '{ id, text, addedAt: Date.now() }, to'],
-    ['src/board.ts', ', pinned: true, utc: true', ''],
+    ['src/board.ts', "name: 'board',", "name: 'board', pinned: false,"],
   );
   expect(output).toMatch(/runChaos failed.*(the reducer reads the clock|not deterministic|DIVERGED)/s);
 });

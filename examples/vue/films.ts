@@ -25,8 +25,6 @@ const withoutTitle = defineMachine({
 export const films: MachineDefinition<Poll, Command, null> = developmentMode(
   defineMachine({
     name: 'films',
-    pinned: true,
-    utc: true,
     version: 2,
     previous: withoutTitle,
     migrate: (votes) => ({ title: 'Film night', votes }),

@@ -39,7 +39,5 @@ function apply(state: State, command: Command, { author }: AuthoredContext): { s
   return { state: { ...state, holders: { ...others, [command.seat]: author.id } }, result: null };
 }
 
-// `may` gives the group users and roles. AGENTS.md explains `pinned` and `utc`.
-export const machine = developmentMode(
-  defineMachine({ name: 'seats', initial, command: schema, may, apply, pinned: true, utc: true }),
-);
+// `may` gives the group users and roles. AGENTS.md has the rules for a reducer.
+export const machine = developmentMode(defineMachine({ name: 'seats', initial, command: schema, may, apply }));

@@ -7,8 +7,6 @@ export const increment = 10;
 export const auction = developmentMode(
   defineMachine({
     name: 'auction',
-    pinned: true,
-    utc: true,
     initial: { item: '', price: 0, bidder: '', endsAt: 0, closedAt: null as number | null },
     command: z.discriminatedUnion('op', [
       z.object({ op: z.literal('start'), item: z.string().min(1).max(80), seconds: z.number().int().min(1).max(1e6) }),
