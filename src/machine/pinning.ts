@@ -1,6 +1,6 @@
 /**
- * The option `pinned`: while the application's code runs for a log entry, `Date` and `Math.random` follow from that
- * entry. The globals are replaced only for a synchronous call, so no other code sees the replacements.
+ * Pins: while the application's code runs for a log entry, `Date` and `Math.random` follow from that entry. A seal adds
+ * `sealed-sources.ts`. The globals are replaced only for a synchronous call, so no other code sees the replacements.
  */
 /* oxlint-disable no-restricted-globals, no-restricted-properties -- this file replaces the clock and `Math.random` */
 import { type Random, seededRandom } from '../core/random.ts';
@@ -8,6 +8,7 @@ import { RaftError } from '../errors.ts';
 import { type ApplyContext, type MachineDefinition, randomSeedAt } from './machine.ts';
 import { taggedRelease } from './releases/fingerprint.ts';
 import { currentSeal } from './rules-scope.ts';
+import { sealedSources } from './sealed-sources.ts';
 
 /** Read only on demand, because a prediction that reads `wallTime` must be computed again at the commit. */
 type Source = Pick<ApplyContext, 'index' | 'term' | 'wallTime'>;
@@ -18,7 +19,11 @@ let readings = 0;
 /** Registered, because another copy of Flotilla may have defined the machine. */
 const failureMark = Symbol.for('flotilla.pinFailure');
 
-/** Returns whether `cause` says that the globals are frozen. The member must halt, because others can pin them. */
+/** Returns the error of a member that cannot give the rules their environment. It must halt, because others can. */
+export const pinFailure = (message: string): RaftError =>
+  Object.defineProperty(new RaftError('MACHINE_EXHAUSTED', message), failureMark, { value: true });
+
+/** Returns whether `cause` comes from `pinFailure`. */
 export const isPinFailure = (cause: unknown): cause is RaftError => cause instanceof RaftError && failureMark in cause;
 
 // A package can keep a replacement beyond the call, so each one falls back to the global.
@@ -79,12 +84,77 @@ export function replace(owner: object, name: string, value: unknown): () => void
     fields[name] = value;
     return () => void (fields[name] = before.value);
   }
-  if (!Reflect.defineProperty(owner, name, { value, writable: true, configurable: before?.configurable ?? true })) {
-    const message =
-      'a `pinned` machine cannot run where `Date`, `Math` or another built-in object is frozen: do not freeze them';
-    throw Object.defineProperty(new RaftError('MACHINE_EXHAUSTED', message), failureMark, { value: true });
-  }
+  return redefine(owner, name, { value, writable: true }, before);
+}
+
+function redefine(
+  owner: object,
+  name: string,
+  property: PropertyDescriptor,
+  before = Reflect.getOwnPropertyDescriptor(owner, name),
+): () => void {
+  if (!Reflect.defineProperty(owner, name, { ...property, configurable: before?.configurable ?? true }))
+    throw pinFailure(
+      'the rules cannot run where `Date`, `Math` or another built-in object is frozen: do not freeze them',
+    );
   return () => (before ? Reflect.defineProperty(owner, name, before) : Reflect.deleteProperty(owner, name));
+}
+
+/** Returns the object from which `start` inherits a property. Fake timers can make `Date` a subclass of the real one. */
+export function ownerOf(start: object, name: string): object {
+  let owner: object | null = start;
+  while (owner !== null && !Object.hasOwn(owner, name)) owner = Reflect.getPrototypeOf(owner);
+  return owner ?? start;
+}
+
+/** The `Date` that packages have seen when they loaded. */
+const LoadedDate = Date;
+// oxlint-disable-next-line typescript/unbound-method -- they are called with a map
+const { get: mapGet, has: mapHas } = Map.prototype;
+
+const keyIn = (map: Map<unknown, unknown>, key: unknown): unknown =>
+  typeof key === 'function' && key === Date && !mapHas.call(map, key) ? LoadedDate : key;
+
+function getAliased(this: Map<unknown, unknown>, key: unknown): unknown {
+  return mapGet.call(this, keyIn(this, key));
+}
+
+function hasAliased(this: Map<unknown, unknown>, key: unknown): boolean {
+  return mapHas.call(this, keyIn(this, key));
+}
+
+/**
+ * Replaces the global `Date`, and adds the functions that restore it to `restorers`.
+ *
+ * Libraries that clone or compare values recognize a date by `value.constructor === Date`, so that is replaced too.
+ * Others, such as rfdc, look the constructor up in a `Map` that they have filled earlier. Under a seal, a map therefore
+ * finds the original `Date` under its replacement.
+ */
+export function replaceDate(StandIn: DateConstructor, restorers: (() => void)[]): void {
+  if (currentSeal())
+    restorers.push(replace(Map.prototype, 'get', getAliased), replace(Map.prototype, 'has', hasAliased));
+  restorers.push(replace(Date.prototype, 'constructor', StandIn));
+  restorers.push(replace(globalThis, 'Date', StandIn));
+}
+
+const wrappedGetters = new WeakSet<object>();
+
+/** Replacing a getter for each command would take 10 µs, so it stays wrapped, and acts only within sealed rules. */
+function wrapGetter(owner: object, name: string, pin: (value: never) => unknown): void {
+  const original = Reflect.getOwnPropertyDescriptor(owner, name)?.get;
+  if (original === undefined || wrappedGetters.has(original)) return;
+  function get(this: unknown): unknown {
+    const value = original?.call(this) as never;
+    return current !== null && currentSeal() ? pin(value) : value;
+  }
+  wrappedGetters.add(get);
+  redefine(owner, name, { get });
+}
+
+function pinSealedSources(restorers: (() => void)[]): void {
+  const { values, getters } = sealedSources(now);
+  for (const [start, name, value] of values) restorers.push(replace(ownerOf(start, name), name, value));
+  for (const [start, name, pin] of getters) wrapGetter(ownerOf(start, name), name, pin);
 }
 
 /**
@@ -101,9 +171,8 @@ export function withPins<Value>(source: Source, action: () => Value): Value {
       restorers.push(replace(Math, 'random', random));
       // Subclasses, and packages that have kept `Date`, call `now` on the original.
       restorers.push(replace(Date, 'now', now));
-      // Libraries that clone or compare values recognize a date by `value.constructor === Date`.
-      restorers.push(replace(Date.prototype, 'constructor', Pinned));
-      restorers.push(replace(globalThis, 'Date', Pinned));
+      replaceDate(Pinned, restorers);
+      if (currentSeal()) pinSealedSources(restorers);
     }
     current = outer?.source === source ? outer : { source };
     return action();
