@@ -47,7 +47,7 @@ import {
   encodeBounded,
   sizeOf,
 } from './plain-data.ts';
-import { utcRegion, withGroupRegion, withRegion } from './region.ts';
+import { assertRegionAvailable, utcRegion, withGroupRegion, withRegion } from './region.ts';
 import { isEmptyTag, isFingerprint, type ReleaseClaim, taggedRelease } from './releases/fingerprint.ts';
 import { asRules, currentSeal, optionsOf, type ScopedRules } from './rules-scope.ts';
 import { encodeDue } from './schedule.ts';
@@ -437,6 +437,7 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
     const state = running.canonical(applied.state, this.#state);
     const result = running.canonical(applied.result);
     const value = result === undefined ? noData : encode(result);
+    assertRegionAvailable();
     this.#state = state;
     return { result: result as Result, value };
   }

@@ -1,71 +1,98 @@
 /**
- * The local time of `Date` at a fixed offset, in minutes east of UTC, for `region.ts`. Nothing here passes through the
- * host's zone, whose skipped and repeated hours would lose information.
+ * The local time of `Date` in a given zone, for `region.ts`. Nothing here passes through the host's zone, whose skipped
+ * and repeated hours would lose information.
  */
 /* oxlint-disable no-restricted-globals -- this file only converts dates, and never reads the clock */
+import { instantOf, maxTime, offsetText, pad, type TimeZone } from './time-zone.ts';
 
-type LocalMethod = (date: Date, offset: number, given: unknown[]) => unknown;
+type LocalMethod = (date: Date, zone: TimeZone, given: unknown[]) => unknown;
 type Method = (this: Date, ...given: unknown[]) => number;
 
 /** Even a fake `Date` creates real dates from a number, and has the real methods for UTC. */
 const BaseDate = Date;
-const minuteMs = 60_000;
+const baseParse = Date.parse;
+/** The calendar repeats after 400 years. */
+const cycleMs = 146_097 * 86_400_000;
 
 // A subclass can override any method, so these come from the prototype.
 const methodOf = (name: string): Method => Reflect.get(BaseDate.prototype, name) as Method;
 const timeOf = (date: unknown): number => BaseDate.prototype.getTime.call(date);
 
-/** Returns a date whose fields in UTC are the local fields of `date`. */
-const shifted = (date: Date, offset: number): Date => new BaseDate(timeOf(date) + offset * minuteMs);
+function localTimeOf(date: Date, zone: TimeZone): number {
+  const time = timeOf(date);
+  return time + zone.offsetAt(time);
+}
 
-const pad = (value: number, digits = 2): string => String(Math.abs(value)).padStart(digits, '0');
+/** The local time of the first or last valid date can be outside the range of `Date`. */
+const cyclesBeyondRange = (local: number): number => (Math.abs(local) > maxTime ? Math.sign(local) : 0);
 
-const offsetText = (offset: number, separator: string): string =>
-  `${offset < 0 ? '-' : '+'}${pad(Math.trunc(offset / 60))}${separator}${pad(offset % 60)}`;
+/** Returns a date whose fields in UTC are those of a local time, except perhaps for the year. */
+const fieldsOf = (local: number): Date => new BaseDate(local - cyclesBeyondRange(local) * cycleMs);
 
-function dateText(local: Date): string {
-  const [weekday, day, month] = local.toUTCString().split(/,? /);
-  const year = local.getUTCFullYear();
+const yearOf = (local: number): number => fieldsOf(local).getUTCFullYear() + cyclesBeyondRange(local) * 400;
+
+function dateText(date: Date, zone: TimeZone): string {
+  const local = localTimeOf(date, zone);
+  const [weekday, day, month] = fieldsOf(local).toUTCString().split(/,? /);
+  const year = yearOf(local);
   return `${weekday} ${month} ${day} ${year < 0 ? '-' : ''}${pad(year, 4)}`;
 }
 
-function timeText(local: Date, offset: number): string {
-  const time = local.toISOString().slice(-13, -5);
-  const zone = offset === 0 ? 'Coordinated Universal Time' : `GMT${offsetText(offset, ':')}`;
-  return `${time} GMT${offsetText(offset, '')} (${zone})`;
+function timeText(date: Date, zone: TimeZone): string {
+  const clock = fieldsOf(localTimeOf(date, zone)).toISOString().slice(-13, -5);
+  const time = timeOf(date);
+  return `${clock} GMT${offsetText(zone.offsetAt(time))} (${zone.nameAt(time)})`;
 }
 
-function textMethod(format: (local: Date, offset: number) => string): LocalMethod {
-  return (date, offset) => (Number.isNaN(timeOf(date)) ? 'Invalid Date' : format(shifted(date, offset), offset));
+function textMethod(format: (date: Date, zone: TimeZone) => string): LocalMethod {
+  return (date, zone) => (Number.isNaN(timeOf(date)) ? 'Invalid Date' : format(date, zone));
 }
 
 function getter(field: string): LocalMethod {
   const get = methodOf(`getUTC${field}`);
-  return (date, offset) => get.call(offset === 0 ? date : shifted(date, offset));
+  return (date, zone) => get.call(fieldsOf(localTimeOf(date, zone)));
 }
 
 function setter(field: string): LocalMethod {
   const set = methodOf(`setUTC${field}`);
-  return (date, offset, given) =>
-    BaseDate.prototype.setTime.call(date, set.apply(shifted(date, offset), given) - offset * minuteMs);
+  return (date, zone, given) => {
+    const local = set.apply(new BaseDate(localTimeOf(date, zone)), given);
+    return BaseDate.prototype.setTime.call(date, instantOf(local, zone));
+  };
 }
 
-/** Returns the replacements for the methods of `Date.prototype` that depend on the zone, but not on the locale. */
+/**
+ * Whether this is a Node that drops the seconds of a historical offset, unlike the standard and today's browsers. It
+ * must agree with a Node in the group's own zone. A test of `Date` could not tell in UTC.
+ */
+const hasWholeMinutes =
+  Number.parseInt((globalThis as { process?: { versions?: { v8?: string } } }).process?.versions?.v8 ?? '', 10) < 15;
+
+function minutesWestOfUtc(date: Date, zone: TimeZone): number {
+  const time = timeOf(date);
+  if (Number.isNaN(time)) return time;
+  const minutes = zone.offsetAt(time) / 60_000;
+  // A subtraction, because a negation could give -0.
+  return 0 - (hasWholeMinutes ? Math.trunc(minutes) : minutes);
+}
+
+/** Returns the replacements for the methods of `Date.prototype` that depend on the zone, and take no locale. */
 export function localDateMethods(): Record<string, LocalMethod> {
   const methods: Record<string, LocalMethod> = {
     getDay: getter('Day'),
-    getYear: (date, offset) => shifted(date, offset).getUTCFullYear() - 1900,
-    setYear: (date, offset, [given]) => {
+    getFullYear: (date, zone) => yearOf(localTimeOf(date, zone)),
+    setFullYear: setter('FullYear'),
+    getYear: (date, zone) => yearOf(localTimeOf(date, zone)) - 1900,
+    setYear: (date, zone, [given]) => {
       const year = Math.trunc(given as number);
-      return setter('FullYear')(date, offset, [year >= 0 && year <= 99 ? 1900 + year : year]);
+      return setter('FullYear')(date, zone, [year >= 0 && year <= 99 ? 1900 + year : year]);
     },
-    // A subtraction, because `-offset` would be -0.
-    getTimezoneOffset: (date, offset) => (Number.isNaN(timeOf(date)) ? Number.NaN : 0 - offset),
-    toString: textMethod((local, offset) => `${dateText(local)} ${timeText(local, offset)}`),
+    getTimezoneOffset: minutesWestOfUtc,
+    toString: textMethod((date, zone) => `${dateText(date, zone)} ${timeText(date, zone)}`),
     toDateString: textMethod(dateText),
     toTimeString: textMethod(timeText),
   };
-  for (const field of ['FullYear', 'Month', 'Date', 'Hours', 'Minutes', 'Seconds', 'Milliseconds']) {
+  for (const field of ['Month', 'Date', 'Hours', 'Minutes', 'Seconds', 'Milliseconds']) {
     methods[`get${field}`] = getter(field);
     methods[`set${field}`] = setter(field);
   }
@@ -92,21 +119,25 @@ function withoutComments(text: string): string {
   });
 }
 
-/** Adds the offset to a text that the engine would read as a local time. */
-function withOffset(text: string, offset: number): string {
-  if (isoDate.test(text)) return text;
-  if (isoLocalTime.test(text)) return text.replace(' ', 'T') + offsetText(offset, ':');
+/** Marks a text as UTC if the engine would read it as a local time. Returns null for any other text. */
+function localAsUtc(text: string): string | null {
+  if (isoDate.test(text)) return null;
+  if (isoLocalTime.test(text)) return `${text.replace(' ', 'T')}+00:00`;
   const bare = withoutComments(text);
   const firstDigit = bare.search(/\d/);
   const time = bare.search(/\d:/);
   // A text without digits is invalid, and the digits of an offset could make it valid.
-  if (firstDigit === -1 || zoneName.test(bare.slice(firstDigit))) return text;
-  return time !== -1 && zoneOffset.test(bare.slice(time)) ? text : `${bare} GMT${offsetText(offset, '')}`;
+  if (firstDigit === -1 || zoneName.test(bare.slice(firstDigit))) return null;
+  return time !== -1 && zoneOffset.test(bare.slice(time)) ? null : `${bare} GMT+0000`;
 }
 
-/** Replaces `Date.parse`. The engine's `parse` still decides which formats are valid. */
-export function parseAtOffset<Time>(text: unknown, offset: number, parse: (text: string) => Time): Time {
-  return parse(withOffset(String(text), offset));
+/** Returns NaN for a time outside the range of `Date`. */
+const clipped = (time: number): number => (Math.abs(time) <= maxTime ? time : Number.NaN);
+
+/** Replaces `Date.parse`. The engine still decides which formats are valid. */
+export function parseInZone(text: string, zone: TimeZone): number {
+  const local = localAsUtc(text);
+  return local === null ? baseParse(text) : clipped(instantOf(baseParse(local), zone));
 }
 
 const isObject = (value: unknown): value is object => Object(value) === value;
@@ -126,9 +157,9 @@ function primitiveOf(value: unknown): unknown {
 }
 
 /** Converts the arguments of `new Date` to arguments that mean the same in every zone. */
-export function dateArguments(given: unknown[], offset: number): unknown[] {
+export function dateArguments(given: unknown[], zone: TimeZone): unknown[] {
   if (given.length === 0) return given;
-  if (given.length > 1) return [BaseDate.UTC(...(given as [number, number])) - offset * minuteMs];
+  if (given.length > 1) return [instantOf(BaseDate.UTC(...(given as [number, number])), zone)];
   const value = primitiveOf(given[0]);
-  return [typeof value === 'string' ? withOffset(value, offset) : value];
+  return [typeof value === 'string' ? parseInZone(value, zone) : value];
 }

@@ -1,9 +1,11 @@
 /** Adds a default locale and time zone to the arguments of `Intl` and of the `toLocale…` methods, for `region.ts`. */
 /* oxlint-disable no-restricted-globals -- this file never reads the clock */
 
-interface Defaults {
-  readonly timeZone: string;
-  readonly locale: string;
+/** Each is asked only if a call needs it, because a member may lack it. */
+export interface Defaults {
+  timeZone(): string;
+  /** @param service one of `intlServices`; absent where the engine needs no data for the locale */
+  locale(service?: string): string;
 }
 
 type Convert = (given: unknown[], defaults: Defaults) => unknown[];
@@ -27,7 +29,7 @@ const supported = new Map<string, boolean>();
 const maxSupported = 256;
 
 /** Returns whether the engine has one of the locales. If not, it would fall back to the host's. */
-function isSupported(service: string, locales: unknown): boolean {
+export function isSupported(service: string, locales: unknown): boolean {
   const ask = (): boolean => (Reflect.get(Intl, service) as Service).supportedLocalesOf(locales as string).length > 0;
   if (typeof locales !== 'string') return locales !== undefined && ask();
   const key = `${service} ${locales}`;
@@ -36,18 +38,18 @@ function isSupported(service: string, locales: unknown): boolean {
   return answer;
 }
 
-function withTimeZone(options: unknown, timeZone: string): unknown {
+function withTimeZone(options: unknown, defaults: Defaults): unknown {
   // The engine refuses null.
   if (options === null || (options as Intl.DateTimeFormatOptions | undefined)?.timeZone !== undefined) return options;
   // Options can be inherited, so a copy could lose some.
-  return Object.create(Object(options) as object, { timeZone: { value: timeZone, enumerable: true } });
+  return Object.create(Object(options) as object, { timeZone: { value: defaults.timeZone(), enumerable: true } });
 }
 
 /** Converts the arguments of one of `intlServices`. */
 export function intlArguments(service: string, [locales, options]: unknown[], defaults: Defaults): unknown[] {
   return [
-    isSupported(service, locales) ? locales : defaults.locale,
-    service === 'DateTimeFormat' ? withTimeZone(options, defaults.timeZone) : options,
+    isSupported(service, locales) ? locales : defaults.locale(service),
+    service === 'DateTimeFormat' ? withTimeZone(options, defaults) : options,
   ];
 }
 
@@ -55,8 +57,8 @@ const forDates: Convert = (given, defaults) => intlArguments('DateTimeFormat', g
 const forNumbers: Convert = (given, defaults) => intlArguments('NumberFormat', given, defaults);
 const forComparison: Convert = ([other, ...given], defaults) => [other, ...intlArguments('Collator', given, defaults)];
 /** A change of case uses the host's locale only if the list is empty. */
-const forCase: Convert = ([locales], { locale }) => [
-  locales === undefined || Intl.getCanonicalLocales(locales as string).length === 0 ? locale : locales,
+const forCase: Convert = ([locales], defaults) => [
+  locales === undefined || Intl.getCanonicalLocales(locales as string).length === 0 ? defaults.locale() : locales,
 ];
 
 /** Lists the methods that take locales. Arrays and typed arrays call `toLocaleString` of their elements. */

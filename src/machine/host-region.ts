@@ -1,0 +1,41 @@
+/** The time zone and locale of this computer, which can change while a page runs. */
+/* oxlint-disable no-restricted-globals -- this file never reads the clock */
+import { type GroupRegion, isRegionName } from './seal.ts';
+
+/** An engine reports no zone if it has no name for it, as Node does for `TZ=XYZ3`. */
+const reportedRegion = (): Partial<GroupRegion> => new Intl.DateTimeFormat().resolvedOptions();
+
+function acceptedZone(timeZone = 'UTC'): string {
+  try {
+    return new Intl.DateTimeFormat('en-US', { timeZone }).resolvedOptions().timeZone;
+  } catch {
+    return 'UTC';
+  }
+}
+
+/** Returns the region that a seal records. What `Intl` reports but does not accept becomes UTC or `en-US`. */
+export function hostRegion(): GroupRegion {
+  const { timeZone, locale = '' } = reportedRegion();
+  const isAccepted = isRegionName(locale) && Intl.DateTimeFormat.supportedLocalesOf(locale).length > 0;
+  return { timeZone: acceptedZone(timeZone), locale: isAccepted ? locale : 'en-US' };
+}
+
+/**
+ * Returns a text that changes with the host's region, and costs far less than asking `Intl` for its name. Before time
+ * zones, each city had its own offset, to the second, so 1800 tells apart zones that agree today.
+ */
+export function regionSignature(): string {
+  const instants = [new Date(1800, 0), new Date(1995, 0), new Date(2030, 0), new Date(2030, 6)].map((date) =>
+    date.getTime(),
+  );
+  return `${instants.join()} ${(-1_234_567.5).toLocaleString()}`;
+}
+
+let known: { readonly signature: string; readonly region: Partial<GroupRegion> } | undefined;
+
+/** Returns whether the built-in functions use this time zone and locale now. */
+export function isHostRegion({ timeZone, locale }: GroupRegion): boolean {
+  const signature = regionSignature();
+  if (known?.signature !== signature) known = { signature, region: reportedRegion() };
+  return known.region.timeZone === timeZone && known.region.locale === locale;
+}
