@@ -56,6 +56,10 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     about: 'Latency of a command with an outbox, from two tabs. Baseline: plain IndexedDB',
     load: async () => (await import('./outbox.ts')).outbox,
   },
+  seal: {
+    about: "Time to apply a sealed command, in the group's time zone and in another. Baseline: an unsealed group",
+    load: async () => (await import('./seal.ts')).seal,
+  },
   startup: {
     about: 'CPU time to open a stored group of 9,000 commands. Baseline: 10 commands',
     load: async () => (await import('./startup.ts')).startup,

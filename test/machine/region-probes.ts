@@ -1,6 +1,6 @@
 /**
- * A script for `region.real.test.ts`. It prints one line for each of some thousand seeded calls that depend on the time
- * zone or the locale. With a `Region` in JSON as its argument, it makes the calls inside `withRegion`.
+ * Some thousand seeded calls that depend on the time zone or the locale. Tests compare their results in an emulated
+ * region with those in a process or browser that really has it.
  */
 import { addDays } from 'date-fns/addDays';
 import { format } from 'date-fns/format';
@@ -9,7 +9,8 @@ import { startOfWeek } from 'date-fns/startOfWeek';
 import dayjs from 'dayjs';
 import { DateTime } from 'luxon';
 import { seededRandom } from '../../src/core/random.ts';
-import { type Region, withRegion } from '../../src/machine/region.ts';
+import { type Region, withGroupRegion, withRegion } from '../../src/machine/region.ts';
+import type { GroupRegion } from '../../src/machine/seal.ts';
 
 const random = seededRandom(1);
 const lines: string[] = [];
@@ -133,7 +134,8 @@ function probeLocales(): void {
 function probeIntl(label: string, locale: unknown, option: unknown): void {
   for (const name of Object.getOwnPropertyNames(Intl)) {
     const Service = Reflect.get(Intl, name) as new (...given: unknown[]) => object;
-    if (!('supportedLocalesOf' in Service)) continue;
+    // Chromium's `v8BreakIterator` is not standard, and not emulated.
+    if (!('supportedLocalesOf' in Service) || name === 'v8BreakIterator') continue;
     const given = [locale, name === 'DisplayNames' ? { type: 'region' } : option];
     const describe = (made: unknown): unknown => {
       const resolved = call(made, 'resolvedOptions') as { readonly locale: string };
@@ -148,6 +150,36 @@ function probeIntl(label: string, locale: unknown, option: unknown): void {
   }
 }
 
+/** Returns the days of a year, in UTC, on which the zone changes its offset. */
+function changesIn(year: number): number[] {
+  const offsetAt = (time: number): number => new Date(time).getTimezoneOffset();
+  const starts = Array.from({ length: 366 }, (_, day) => Date.UTC(year, 0, day + 1));
+  return starts.filter((start) => offsetAt(start) !== offsetAt(start + 86_400_000));
+}
+
+/** Some zones had other names before 1990. `Intl` gives those, and `Date` gives today's. */
+const textOf = (date: Date): string =>
+  date.getTime() >= 0 && date.getUTCFullYear() < 1990 ? String(date).replace(/ \(.*/, '') : String(date);
+
+/** Visits each half hour of the days with skipped and repeated hours, as an instant and as a local time. */
+function probeChanges(): void {
+  const years = [1893, 1916, 1945, 1969, 1986, 2011, 2030, 2100, 1900 + random.below(70), 1970 + random.below(70)];
+  for (const start of years.flatMap(changesIn)) {
+    for (let time = start - 43_200_000; time < start + 129_600_000; time += 1_800_000) {
+      const text = new Date(time).toISOString().slice(0, -1);
+      const fields = text.split(/\D/).map((field, i) => Number(field) - (i === 1 ? 1 : 0));
+      record(`the instant ${text}`, () => [textOf(new Date(time)), new Date(time).setMinutes(15)]);
+      record(`the local time ${text}`, () => [Date.parse(text), Reflect.construct(Date, fields) as Date]);
+    }
+  }
+  for (let i = 0; i < 500; i++) {
+    const date = new Date(Date.UTC(1850 + random.below(250), 0, random.below(366), 0, 0, random.below(86_400)));
+    record(`any date, ${date.toISOString()}`, () => [textOf(date), date.toLocaleString(), date.setHours(0, 0, 0)]);
+  }
+  for (const time of [-8.64e15, 8.64e15])
+    record(`the limit ${time}`, () => [new Date(time).getFullYear(), new Date(time).toDateString()]);
+}
+
 function probePackages(): void {
   for (const day of days) {
     const text = `${day}T02:30`;
@@ -160,11 +192,13 @@ function probePackages(): void {
   }
 }
 
-function probe(): void {
-  for (const run of [probeMethods, probeConstructor, probeParsing, probeLocales, probePackages]) run();
+/** Returns one line for each call. Call it once in a process or page, because Luxon caches its locale. */
+export function probe(region?: Region | GroupRegion): string[] {
+  const runAll = (): void => {
+    for (const run of [probeMethods, probeConstructor, probeParsing, probeLocales, probeChanges, probePackages]) run();
+  };
+  if (region === undefined) runAll();
+  else if ('offsetMinutes' in region) withRegion(region, runAll);
+  else withGroupRegion(region, runAll);
+  return lines;
 }
-
-const [region] = process.argv.slice(2);
-if (region === undefined) probe();
-else withRegion(JSON.parse(region) as Region, probe);
-process.stdout.write(lines.join('\n'));

@@ -1,13 +1,14 @@
-/** Compares `withRegion` with a Node process that really has the region's time zone and locale. */
+/** Compares `withRegion` and `withGroupRegion` with a Node process that really has the region's time zone and locale. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { type Region, utcRegion } from '../../src/machine/region.ts';
+import type { GroupRegion } from '../../src/machine/seal.ts';
 import { someOf } from '../cases.ts';
 import { compileCommand } from '../compiled-command.ts';
 
-async function probe(timeZone: string, locale: string, region?: Region): Promise<string[]> {
-  const script = await compileCommand('test/machine/region-probes.ts');
+async function probe(timeZone: string, locale: string, region?: GroupRegion): Promise<string[]> {
+  const script = await compileCommand('test/machine/print-region-probes.ts');
   const given = region === undefined ? [] : [JSON.stringify(region)];
   const env = { TZ: timeZone, LC_ALL: locale.replace('-', '_') };
   const { stdout } = await promisify(execFile)(process.execPath, [script, ...given], { env, maxBuffer: 2 ** 24 });
@@ -25,6 +26,13 @@ test.each(
     { timeZone: 'America/Los_Angeles', locale: 'sv-SE', region: utcRegion },
     { timeZone: 'Australia/Lord_Howe', locale: 'ar-EG', region: utcRegion },
     { timeZone: 'Europe/Berlin', locale: 'fr-FR', region: western },
+    { timeZone: 'America/Los_Angeles', locale: 'tr-TR', region: { timeZone: 'Europe/Berlin', locale: 'de-DE' } },
+    { timeZone: 'Europe/Berlin', locale: 'de-DE', region: { timeZone: 'America/Los_Angeles', locale: 'en-US' } },
+    { timeZone: 'Europe/Berlin', locale: 'de-DE', region: { timeZone: 'Pacific/Apia', locale: 'sv-SE' } },
+    { timeZone: 'UTC', locale: 'en-US', region: { timeZone: 'Asia/Calcutta', locale: 'hi-IN' } },
+    { timeZone: 'America/St_Johns', locale: 'fr-CA', region: { timeZone: 'Australia/Lord_Howe', locale: 'en-AU' } },
+    { timeZone: 'Asia/Tokyo', locale: 'ja-JP', region: { timeZone: 'America/Sao_Paulo', locale: 'pt-BR' } },
+    { timeZone: 'Asia/Tokyo', locale: 'ar-EG', region: { timeZone: 'Europe/Dublin', locale: 'en-IE' } },
   ]),
 )('a host in $timeZone with $locale behaves like one in $region.timeZone', async ({ timeZone, locale, region }) => {
   const expected = await probe(region.timeZone, region.locale);

@@ -1,0 +1,22 @@
+/** Gives `region.spec.ts` the probes of a region, and the clocks as sealed rules see them. */
+import { hostRegion } from '../../src/machine/host-region.ts';
+import { withPins } from '../../src/machine/pinning.ts';
+import { withGroupRegion } from '../../src/machine/region.ts';
+import { withSeal } from '../../src/machine/rules-scope.ts';
+import type { GroupRegion } from '../../src/machine/seal.ts';
+import { probe } from '../../test/machine/region-probes.ts';
+
+declare const Temporal: { Now: { zonedDateTimeISO(): object } };
+
+export function clocksAt(wallTime: number, region: GroupRegion): unknown[] {
+  const read = (): unknown[] => [
+    performance.timeOrigin + performance.now(),
+    new Intl.DateTimeFormat('en-US', { timeStyle: 'short', hour12: false }).format(),
+    JSON.stringify(Temporal.Now.zonedDateTimeISO()),
+  ];
+  return withSeal({ ...region, seed: [1, 2], options: null, index: 0, version: 1 }, () =>
+    withPins({ index: 1, term: 1, wallTime }, () => withGroupRegion(region, read)),
+  );
+}
+
+Object.assign(globalThis, { probe, hostRegion, clocksAt });
