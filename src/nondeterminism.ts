@@ -2,8 +2,9 @@
 
 /** Follows the report that two runs of a command in one process differ. */
 export const nondeterminismHint: string =
-  'Likely causes: `Date.now()` or `new Date()` (use `context.time`), `Math.random()` or `crypto.randomUUID()` ' +
-  '(use `context.random`), or a variable outside the state';
+  'Likely causes: a variable outside the state, or a package that keeps its own clock or random numbers. With ' +
+  '`pinned: false` or in a byte machine, also `Date.now()` or `new Date()` (use `context.time`), and `Math.random()` ' +
+  'or `crypto.randomUUID()` (use `context.random`)';
 
 /** Follows the report that a command ends differently after a snapshot. */
 export const identityHint: string =

@@ -44,9 +44,11 @@ const subjects: Record<Cause, string> = { zone: 'the time zone', locale: 'the lo
 
 const remedies: Record<Cause, string> = {
   zone:
-    'Set `utc: true` and `pinned: true` in `defineMachine`, and pass a `timeZone` to `Intl` where a rule needs the ' +
-    'time of a place',
-  locale: 'Set `utc: true` and `pinned: true` in `defineMachine`, or pass a locale, as in `a.localeCompare(b, "en")`',
+    "Remove `utc: false` in a new release or version, so that the rules run in the group's time zone, or pass a " +
+    '`timeZone` to `Intl`',
+  locale:
+    "Remove `utc: false` in a new release or version, so that the rules run in the group's locale, or pass a " +
+    'locale, as in `a.localeCompare(b, "en")`',
   sort:
     'A comparator must not be random, and must return a negative number, a positive number, or 0 for a tie. ' +
     'To shuffle, swap items at positions from `context.random` (Fisher-Yates)',

@@ -156,10 +156,10 @@ test('a nondeterministic reducer causes a warning', async () => {
 test.each([
   ['Date.now()', () => Math.floor(Date.now() / 60_000)],
   ['new Date()', () => new Date().getFullYear()],
-])('a reducer that calls %s causes a warning that names it', async (call, readClock) => {
+])('a reducer with `pinned: false` that calls %s causes a warning that names it', async (call, readClock) => {
   const tabs = new Tabs();
   vi.spyOn(tabs.clock, 'wallTime').mockReturnValue(Date.now() + 3_600_000);
-  const machine = edit((item) => `${item}${readClock()}`);
+  const machine = edit((item) => `${item}${readClock()}`, { pinned: false });
   const RealDate = Date;
   const group = await tabs.opened(tabs.open(0).create(machine, signalingUrl));
   await tabs.outcome(group.propose('a'));

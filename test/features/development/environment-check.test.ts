@@ -1,4 +1,5 @@
 /** Development mode and `checkMachine` report a reducer whose results differ in another user's browser. */
+import rfdc from 'rfdc';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { seededRandom } from '../../../src/core/random.ts';
 import { developmentMode } from '../../../src/features/development/development-mode.ts';
@@ -12,7 +13,7 @@ import { collectWarnings } from '../../warnings.ts';
 type Rule = (context: ApplyContext) => unknown;
 
 /** Each command is the position of a rule, whose value becomes the state. */
-const machineOf = (rules: readonly Rule[], options: object = { pinned: true }) =>
+const machineOf = (rules: readonly Rule[], options: object = { pinned: true, utc: false }) =>
   defineMachine<unknown, number, null>({
     name: 'club',
     initial: null,
@@ -68,8 +69,8 @@ describe.each<[string, (machine: ReturnType<typeof machineOf>, commands: number[
   test('names each of three causes, with its command and its remedy', async () => {
     await run(machineOf([weekend, names, shuffle]), [9, 0, 1, 2]);
     expect(warnings.filter((text) => text.includes('not deterministic'))).toEqual([
-      expect.stringMatching(/time zone: .* after (commands\[1]|the command at index \d+) in UTC.*`utc: true`/),
-      expect.stringMatching(/locale: state\[\d] differs after (commands\[2]|the command).*`utc: true`/),
+      expect.stringMatching(/time zone: .* after (commands\[1]|the command at index \d+) in UTC.*`utc: false`/),
+      expect.stringMatching(/locale: state\[\d] differs after (commands\[2]|the command).*`utc: false`/),
       expect.stringMatching(/algorithm: state\[\d+] differs after (commands\[3]|the command).*`context.random`/),
     ]);
   });
@@ -82,7 +83,7 @@ describe.each<[string, (machine: ReturnType<typeof machineOf>, commands: number[
 
   test('tries `due` too', async () => {
     const due = (state: unknown) => (state === null ? null : { at: new Date(2100, 0).getTime(), command: 9 });
-    await run(machineOf([() => 'open'], { due }), [0]);
+    await run(machineOf([() => 'open'], { due, utc: false }), [0]);
     expect(causes()).toEqual(['time zone']);
   });
 
@@ -102,7 +103,7 @@ describe.each<[string, (machine: ReturnType<typeof machineOf>, commands: number[
     let calls = 0;
     for (const read of [() => random.below(2), () => calls++ % 2, () => new Date().getDay()]) {
       const rule = (): unknown => [new Date(0).getFullYear() > 0, 'a'.localeCompare('b'), deck().sort(() => 0), read()];
-      for (let i = 0; i < 3; i++) await run(machineOf([rule], { pinned: false }), [0]);
+      for (let i = 0; i < 3; i++) await run(machineOf([rule], { pinned: false, utc: false }), [0]);
     }
     expect(causes()).toEqual([]);
   });
@@ -124,6 +125,13 @@ test.each([
   const { divergences } = withRegion(region, () => checkMachine(machineOf([weekend, names]), [0, 1]));
   expect(divergences).toEqual([]);
   expect(causes()).toEqual(['time zone', 'locale']);
+});
+
+test('development mode accepts local dates, the locale, the clock and dice in sealed rules', async () => {
+  const clone = rfdc();
+  const rules = [closedOn('2030-06-10T01:00Z'), names, () => clone([new Date(), performance.now(), Math.random()])];
+  await develop(machineOf(rules, {}), [2, 1, 0]);
+  expect(warnings).toEqual([]);
 });
 
 test('checkMachine finds each cause at the end of a long list of commands', () => {
@@ -155,7 +163,9 @@ test('development mode skips the trials while they have used up their time', asy
   const slow: Rule = () => void (now += 400 * Number(Array.prototype.sort !== sort));
   const { sort } = Array.prototype;
   const tabs = new Tabs();
-  const group = await tabs.opened(tabs.open(0).create(developmentMode(machineOf([slow, names], {})), signalingUrl));
+  const group = await tabs.opened(
+    tabs.open(0).create(developmentMode(machineOf([slow, names], { utc: false })), signalingUrl),
+  );
   for (const command of [0, 0, 1]) await tabs.outcome(group.propose(command));
   expect(causes()).toEqual([]);
   now += 60_000;
