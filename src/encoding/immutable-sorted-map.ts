@@ -28,6 +28,25 @@ type Pages<Key, Value> = readonly TablePage<Key, Value>[];
 /** The average number of keys per page. */
 const averageKeysPerPage = 64;
 
+/** See `readingRows`. */
+let readRow: ((value: unknown) => unknown) | null = null;
+
+const handOut = <Value>(value: Value): Value => (readRow === null ? value : (readRow(value) as Value));
+
+/**
+ * Runs a synchronous action, during which every value that a table hands out passes through `read`. A check of what the
+ * rules do with a state can thus skip the rows that they never see.
+ */
+export function readingRows<Value>(read: (value: unknown) => unknown, action: () => Value): Value {
+  const outer = readRow;
+  readRow = outer === null ? read : (value) => read(outer(value));
+  try {
+    return action();
+  } finally {
+    readRow = outer;
+  }
+}
+
 /**
  * An immutable sorted map for large machine states. `set` and `delete` return a new table that shares most of its
  * memory with the old one: they copy only the list of pages and the affected page, which holds about 64 entries. Keys
@@ -64,7 +83,9 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
 
   /** Returns the table's internal pages, for serializers. `ofPages` is the inverse. */
   static pagesOf<Key, Value>(table: Table<Key, Value>): Pages<Key, Value> {
-    return (isOwnTable(table) ? table : new Table(table)).#pages;
+    const pages = (isOwnTable(table) ? table : new Table(table)).#pages;
+    if (readRow !== null) for (const { values } of pages) for (const value of values) readRow(value);
+    return pages;
   }
 
   /**
@@ -88,7 +109,7 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
     const page = this.#pages[pageOf(this.#pages, key)];
     if (page === undefined) return undefined;
     const position = positionOf(page.keys, key);
-    return page.keys[position] === key ? page.values[position] : undefined;
+    return page.keys[position] === key ? handOut(page.values[position]) : undefined;
   }
 
   /** Returns whether the table contains `key`. */
@@ -156,14 +177,14 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
     for (let at = pageOf(this.#pages, key); at < this.#pages.length; at++) {
       const { keys, values } = this.#pages[at] ?? { keys: [], values: [] };
       for (let position = positionOf(keys, key); position < keys.length; position++)
-        yield [keys[position] as Key, values[position] as Value];
+        yield [keys[position] as Key, handOut(values[position] as Value)];
     }
   }
 
   /** Iterates over the entries in key order. */
   *[Symbol.iterator](): Generator<readonly [key: Key, value: Value], void, undefined> {
     for (const { keys, values } of this.#pages) {
-      for (const [position, key] of keys.entries()) yield [key, values[position] as Value];
+      for (const [position, key] of keys.entries()) yield [key, handOut(values[position] as Value)];
     }
   }
 
@@ -174,7 +195,7 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
 
   /** Iterates over the values in key order. */
   *values(): Generator<Value, void, undefined> {
-    for (const { values } of this.#pages) yield* values;
+    for (const { values } of this.#pages) for (const value of values) yield handOut(value);
   }
 
   /** Converts the table to a plain object, for `JSON.stringify`, logs and tests. */

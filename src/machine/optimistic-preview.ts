@@ -2,6 +2,7 @@
  * Computes the optimistic state: applies pending commands to a copy of the state. The replicated state does not change.
  */
 import { RaftError } from '../errors.ts';
+import { ByteWrite } from './byte-guard.ts';
 import { convertPayload } from './command-conversion.ts';
 import { isExhaustion, rejectionOf } from './committed-command.ts';
 import { bodyAt, decodePayload } from './log-command.ts';
@@ -15,7 +16,7 @@ import {
   randomAt,
 } from './machine.ts';
 import { isPinFailure } from './pinning.ts';
-import { withSeal } from './rules-scope.ts';
+import { asPrediction, withSeal } from './rules-scope.ts';
 import type { Seal } from './seal.ts';
 
 export interface PreviewedCommand {
@@ -74,7 +75,7 @@ export class OptimisticPreview<State> {
    * @param isClockDoubtful whether `wallTime` may be far off, so that a rejection that has read it predicts nothing
    */
   apply(bytes: Uint8Array, position: LogPosition, isClockDoubtful = false): PreviewedCommand {
-    return withSeal(this.seal, () => this.#apply(bytes, position, isClockDoubtful));
+    return withSeal(this.seal, () => asPrediction(() => this.#apply(bytes, position, isClockDoubtful)));
   }
 
   #apply(bytes: Uint8Array, position: LogPosition, isClockDoubtful: boolean): PreviewedCommand {
@@ -118,6 +119,8 @@ export class OptimisticPreview<State> {
     } catch (cause) {
       // These failures would halt this member, and do not predict the command's outcome.
       if (this.#instance.failure || isExhaustion(cause) || isPinFailure(cause)) return notPreviewed;
+      // An unsealed group will accept the write, which cannot be shown without changing the committed state.
+      if (this.seal === null && cause instanceof ByteWrite) return notPreviewed;
       if (isClockDoubtful && reads.wallTime) return notPreviewed;
       // The machine rejects the command now. It may accept it when it is committed, so the command stays pending.
       return { outcome: rejectionOf(cause), isCertain: false };
@@ -144,7 +147,7 @@ export class OptimisticPreview<State> {
 
   #upgradeTo(version: number): boolean {
     try {
-      withSeal(this.seal, () => this.#instance.upgrade(version));
+      withSeal(this.seal, () => asPrediction(() => this.#instance.upgrade(version)));
     } catch {
       return false;
     }

@@ -10,6 +10,8 @@ import { recognizeAcrossCopies } from '../copies.ts';
 import { checkShape, decode, encode } from '../encoding/msgpack.ts';
 import { isOwnTable, isTable, Table } from '../encoding/immutable-sorted-map.ts';
 import { isBytes, isDateOfAnyRealm } from '../realms.ts';
+import { IdentityBase } from './identity-base.ts';
+import { ProtectedBytes } from './protected-bytes.ts';
 
 /** The maximum nesting depth of states and results. */
 const maxDepth = 128;
@@ -48,13 +50,16 @@ const maxFastFields = 1020;
 const manyElements = 64;
 
 /**
- * A base class whose constructor returns its argument, which lets a subclass add private fields to any existing object.
+ * What a mark says about the parts of a value: its nesting depth times `level`, plus the flags for what it is or
+ * contains. One number holds both, so that a value without such parts costs no further field or lookup.
  */
-// oxlint-disable-next-line @typescript-eslint/no-extraneous-class -- in TypeScript a class can extend only a class
-class IdentityBase {
-  constructor(value: object) {
-    return value;
-  }
+type Outline = number;
+const flags = { bytes: 1, table: 2 } as const;
+const level = 4;
+
+/** Returns the outline of two values together: the greater depth, and the flags of both. */
+function join(one: Outline, other: Outline): Outline {
+  return (one > other ? one : other) | ((one | other) & (level - 1));
 }
 
 /** State of one call of `canonical`. */
@@ -71,11 +76,11 @@ interface CanonicalPass {
   size: number;
 }
 
-/** The range of an array that must be visited, and the greatest depth and the total size of the elements outside it. */
+/** The range of an array that must be visited, and the outline and the total size of the elements outside it. */
 interface ChangedRange {
   readonly start: number;
   readonly end: number;
-  readonly depth: number;
+  readonly outline: Outline;
   readonly size: number;
 }
 
@@ -88,13 +93,13 @@ interface ChangedRange {
  * every garbage collection has to scan the set.
  */
 class CanonicalValue extends IdentityBase {
-  /** The nesting depth of the value: 0 for a date, 1 for a flat array. */
-  readonly #depth: number;
+  /** Its depth is 0 for a date, and 1 for a flat array. */
+  readonly #outline: Outline;
   readonly #size: number;
 
-  private constructor(value: object, depth: number, size: number) {
+  private constructor(value: object, outline: Outline, size: number) {
     super(value);
-    this.#depth = depth;
+    this.#outline = outline;
     this.#size = size;
   }
 
@@ -104,19 +109,19 @@ class CanonicalValue extends IdentityBase {
    */
   static readonly #largeObjectMarks: WeakMap<object, CanonicalValue> = new WeakMap();
 
-  private static mark(value: object, depth: number, size: number, isLarge = false): void {
-    const mark = new CanonicalValue(isLarge ? {} : value, depth, size);
+  private static mark(value: object, outline: Outline, size: number, isLarge = false): void {
+    const mark = new CanonicalValue(isLarge ? {} : value, outline, size);
     if (isLarge) CanonicalValue.#largeObjectMarks.set(value, mark);
   }
 
   private static markOf(value: unknown): CanonicalValue | undefined {
     if (typeof value !== 'object' || value === null) return undefined;
-    return #depth in value ? value : CanonicalValue.#largeObjectMarks.get(value);
+    return #outline in value ? value : CanonicalValue.#largeObjectMarks.get(value);
   }
 
-  static depthOf(value: unknown): number {
+  static outlineOf(value: unknown): Outline {
     const mark = CanonicalValue.markOf(value);
-    return mark === undefined ? 0 : mark.#depth;
+    return mark === undefined ? 0 : mark.#outline;
   }
 
   /** Returns the estimated size of a canonical value, in the unit of `maxSize`. */
@@ -155,7 +160,9 @@ class CanonicalValue extends IdentityBase {
       // Copy the array: it may be a view into a shared buffer, or a Node `Buffer`, which a snapshot would restore as a
       // plain `Uint8Array`.
       const copy = new Uint8Array(value);
-      CanonicalValue.mark(copy, 0, value.byteLength);
+      // An input is only encoded.
+      if (pass.origin !== 'input') ProtectedBytes.protect(copy);
+      CanonicalValue.mark(copy, flags.bytes, value.byteLength);
       return copy;
     }
     if (isDate(value) || (pass.anyRealm && isDateOfAnyRealm(value))) {
@@ -186,34 +193,34 @@ class CanonicalValue extends IdentityBase {
     const keys = Object.keys(copy);
     // Listing 1,000 values takes 5 µs, versus 80 µs for looking up each key. The copy has no getters.
     const fields = isLargeAndFast(keys.length) ? Object.values(copy) : null;
-    let depth = 0;
+    let outline = 0;
     let partsSize = keys.length * sizeOfValue;
     for (let i = 0; i < keys.length; i++) {
       const key = keys[i] ?? '';
       const field = fields === null ? copy[key] : fields[i];
-      if (typeof field === 'object' && field !== null && #depth in field) {
+      if (typeof field === 'object' && field !== null && #outline in field) {
         // Fast path for fields that are already canonical. Most fields of a large object come from the previous state.
         partsSize += field.#size;
-        if (field.#depth > depth) depth = field.#depth;
+        outline = join(outline, field.#outline);
         continue;
       }
       const passed = CanonicalValue.visit(field, pass, typeof field === 'object' ? childOf(previous, key) : undefined);
       // If `key` is `__proto__`, the copy already has it as an own field, so this does not set the prototype.
       if (passed !== field) copy[key] = passed;
-      depth = Math.max(depth, CanonicalValue.depthOf(passed));
+      outline = join(outline, CanonicalValue.outlineOf(passed));
     }
     grow(pass, partsSize);
-    CanonicalValue.markContainer(copy, depth, pass.size - size, keys.length > manyFields);
+    CanonicalValue.markContainer(copy, outline, pass.size - size, keys.length > manyFields);
     return copy;
   }
 
   /**
    * Marks an array or object as canonical, after checking its total nesting depth.
-   * @param depth the greatest depth of its children, including children that were marked in an earlier call
+   * @param parts the outline of its children, including children that were marked in an earlier call
    */
-  private static markContainer(value: object, depth: number, size: number, isLarge = false): void {
-    if (depth >= maxDepth) throw new NotPlain(tooDeep);
-    CanonicalValue.mark(value, depth + 1, size, isLarge);
+  private static markContainer(value: object, parts: Outline, size: number, isLarge = false): void {
+    if (parts >= maxDepth * level) throw new NotPlain(tooDeep);
+    CanonicalValue.mark(value, parts + level, size, isLarge);
   }
 
   /**
@@ -228,35 +235,35 @@ class CanonicalValue extends IdentityBase {
     const pages = Table.pagesOf(table);
     const passed = CanonicalValue.visit(pages, pass) as typeof pages;
     const copy = passed === pages ? table : Table.ofPages(passed);
-    CanonicalValue.mark(copy, CanonicalValue.depthOf(passed), pass.size - size);
+    CanonicalValue.mark(copy, CanonicalValue.outlineOf(passed) | flags.table, pass.size - size);
     return Object.freeze(copy);
   }
 
   /**
-   * Replaces each element with its canonical form, and returns the greatest nesting depth among them. This loop is the
+   * Replaces each element with its canonical form, and returns their outline. This loop is the
    * hot path for the pages of large tables. It is separate from `visitRecord` because V8 would optimize a shared loop
    * for only one of the two cases.
    */
-  private static visitElements(elements: unknown[], pass: CanonicalPass, previous: unknown): number {
+  private static visitElements(elements: unknown[], pass: CanonicalPass, previous: unknown): Outline {
     const range = CanonicalValue.changedRange(elements, previous);
     const start = range?.start ?? 0;
     const end = range?.end ?? elements.length;
-    let depth = range?.depth ?? 0;
+    let outline = range?.outline ?? 0;
     let size = (range?.size ?? 0) + (end - start) * sizeOfValue;
     for (let i = start; i < end; i++) {
       const element = elements[i];
       if (typeof element === 'string') size += element.length;
-      else if (typeof element === 'object' && element !== null && #depth in element) {
+      else if (typeof element === 'object' && element !== null && #outline in element) {
         size += element.#size;
-        if (element.#depth > depth) depth = element.#depth;
+        outline = join(outline, element.#outline);
       } else if (typeof element !== 'number') {
         const passed = CanonicalValue.visit(element, pass, childOf(previous, i));
         if (passed !== element) elements[i] = passed;
-        depth = Math.max(depth, CanonicalValue.depthOf(passed));
+        outline = join(outline, CanonicalValue.outlineOf(passed));
       }
     }
     grow(pass, size);
-    return depth;
+    return outline;
   }
 
   /**
@@ -282,12 +289,12 @@ class CanonicalValue extends IdentityBase {
 
     let size = mark.#size;
     for (let i = start; i < oldEnd; i++) size -= CanonicalValue.sizeOf(old[i]);
-    // The deepest element may have been removed. Usually the first one is as deep, which ends the search.
-    let depth = 0;
-    for (let i = 0; i < old.length && depth < mark.#depth - 1; i++) {
-      if (i < start || i >= oldEnd) depth = Math.max(depth, CanonicalValue.depthOf(old[i]));
+    // The deepest element, or the only one with a flag, may be gone. Usually the first is like it, which ends the search.
+    let outline = 0;
+    for (let i = 0; i < old.length && outline !== mark.#outline - level; i++) {
+      if (i < start || i >= oldEnd) outline = join(outline, CanonicalValue.outlineOf(old[i]));
     }
-    return { start, end, depth, size };
+    return { start, end, outline, size };
   }
 }
 
@@ -303,7 +310,7 @@ function grow(pass: CanonicalPass, size: number): void {
 /**
  * Returns the canonical form of `value`: an equal, deeply frozen value that is identical on every member. Parts that
  * are already canonical are shared and the rest is copied, so the caller may still mutate the original. Byte arrays
- * cannot be frozen; never write to one in the result.
+ * cannot be frozen, and are protected instead: see `protected-bytes.ts`.
  * @param previous the canonical value from which this one was derived. It saves time, and never affects the result.
  * @throws NotPlain if the value is not plain data, is circular, or is too deep or too large
  */
@@ -332,6 +339,23 @@ export function canonicalInitial<Value>(value: Value, origin: 'computed' | 'mixe
 /** Returns the approximate encoded size of a canonical value in bytes, in constant time. */
 export function sizeOf(value: unknown): number {
   return CanonicalValue.sizeOf(value);
+}
+
+/** Returns whether a value is canonical, and is or contains a byte array. Takes constant time. */
+export function holdsBytes(value: unknown): value is object {
+  return (CanonicalValue.outlineOf(value) & flags.bytes) !== 0;
+}
+
+/** Returns whether a value is canonical, and is or contains a table. Takes constant time. */
+export function holdsTables(value: unknown): value is object {
+  return (CanonicalValue.outlineOf(value) & flags.table) !== 0;
+}
+
+/** Returns an array or object like `container`, with `parts` in place of its elements or `Object.values`. */
+export function withParts(container: object, parts: readonly unknown[]): object {
+  if (Array.isArray(container)) return parts;
+  const record = Object.fromEntries(Object.keys(container).map((key, i) => [key, parts[i]]));
+  return Object.setPrototypeOf(record, Object.getPrototypeOf(container) as object | null) as object;
 }
 
 /**
@@ -442,7 +466,7 @@ export function decodeList(bytes: Uint8Array): unknown[] {
  */
 export function encodeBounded(value: unknown): Uint8Array {
   const plain = canonicalInput(value);
-  if (CanonicalValue.depthOf(plain) > maxBoundedDepth) {
+  if (Math.floor(CanonicalValue.outlineOf(plain) / level) > maxBoundedDepth) {
     throw new NotPlain(`commands and presence values may be nested at most ${maxBoundedDepth} levels deep`);
   }
   const bytes = encode(plain);

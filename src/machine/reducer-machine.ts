@@ -17,6 +17,7 @@ import {
 import { recognizeAcrossCopies, registerClass } from '../copies.ts';
 import { encode } from '../encoding/msgpack.ts';
 import type { RaftError } from '../errors.ts';
+import { guardBytes, repaired, transferCount } from './byte-guard.ts';
 import { chain, type Conversion, toConversion } from './command-conversion.ts';
 import { isExhaustion } from './committed-command.ts';
 import { migrationFailed, releaseRequired } from './group-version.ts';
@@ -189,7 +190,7 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
   }
 
   dueIn(state: State, version: number): Due<Uint8Array> | null {
-    const due = this.inRegion(() => this.#options.due?.(state, version));
+    const due = this.inRegion(() => guardBytes(state, (intact) => this.#options.due?.(intact, version)));
     const encoded = (): Due<Uint8Array> | null => encodeDue<unknown>(due, (command) => this.encode(command));
     // Every member runs the schema on this command before it has an entry, so the clock shows its due time.
     return due && this.#isPinned ? withPins({ index: 0, term: 0, wallTime: due.at }, encoded) : encoded();
@@ -302,7 +303,8 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
     if (previous !== null && previous.version > from)
       return this.migrate(previous.migrate(state, from), previous.version);
     if (this.#options.migrate === undefined) return state as State;
-    return this.inRegion(() => this.canonical(this.#options.migrate?.(state, from) as State));
+    const migrate = (intact: unknown): State => this.#options.migrate?.(intact, from) as State;
+    return this.inRegion(() => this.canonical(guardBytes(state, migrate)));
   }
 
   create(version: number): ReducerInstance<State, Command, Result> {
@@ -368,6 +370,8 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   #state: unknown;
   #view: MigratedView<State>;
   #missing: MissingVersion | null = null;
+  /** The `transferCount` for which the state has been repaired. */
+  #transfers = transferCount();
   failure: RaftError | null = null;
 
   static {
@@ -430,12 +434,16 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
 
   #apply(body: Uint8Array, context: ApplyContext): CommandResult<Result> {
     const running = this.#running;
-    const command = running.decode(body);
-    checkPermission(running.may, this.#state, command, context);
-    const applied = running.apply(this.#state, command, context);
+    if (this.#transfers !== transferCount()) this.#state = repaired(this.#state);
+    this.#transfers = transferCount();
+    const applied = guardBytes(this.#state, (intact) => {
+      const command = running.decode(body);
+      checkPermission(running.may, intact, command, context);
+      return running.apply(intact, command, context);
+    });
     if (applied.state === undefined) throw new Error('the machine must return { state, result }, synchronously');
     const state = running.canonical(applied.state, this.#state);
-    const result = running.canonical(applied.result);
+    const result = repaired(running.canonical(applied.result));
     const value = result === undefined ? noData : encode(result);
     assertRegionAvailable();
     this.#state = state;

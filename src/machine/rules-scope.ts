@@ -16,6 +16,8 @@ interface Scope {
   seal: Seal | null | undefined;
   /** The rules whose code is running. */
   rules: ScopedRules | null;
+  /** Whether they compute something that no log entry has asked for. */
+  isPredicting: boolean;
 }
 
 let shared: Scope | undefined;
@@ -24,23 +26,43 @@ let shared: Scope | undefined;
 function scope(): Scope {
   // oxlint-disable-next-line no-restricted-globals -- it is no source of time, randomness or input
   const globals = globalThis as Record<symbol, Scope | undefined>;
-  return (shared ??= globals[Symbol.for('flotilla.rules')] ??= { seal: undefined, rules: null });
+  return (shared ??= globals[Symbol.for('flotilla.rules')] ??= { seal: undefined, rules: null, isPredicting: false });
 }
 
 /** See `Scope.seal`. */
 export const currentSeal = (): Seal | null | undefined => scope().seal;
 
+export const areRulesRunning = (): boolean => scope().rules !== null;
+
+/** See `Scope.isPredicting`. */
+export const isPredicting = (): boolean => scope().isPredicting;
+
+/** Runs a synchronous action that must leave the committed state as it is, also in an unsealed group. */
+export function asPrediction<Value>(action: () => Value): Value {
+  const current = scope();
+  const outer = current.isPredicting;
+  current.isPredicting = true;
+  try {
+    return action();
+  } finally {
+    current.isPredicting = outer;
+  }
+}
+
 /** Runs a synchronous action for a group that has this seal, or none. */
 export function withSeal<Value>(seal: Seal | null, action: () => Value): Value {
   const current = scope();
-  const { seal: outerSeal, rules: outerRules } = current;
+  const { seal: outerSeal, rules: outerRules, isPredicting: wasPredicting } = current;
   current.seal = seal;
   current.rules = null;
+  // Development mode may replay its log in the middle of a prediction.
+  current.isPredicting = false;
   try {
     return action();
   } finally {
     current.seal = outerSeal;
     current.rules = outerRules;
+    current.isPredicting = wasPredicting;
   }
 }
 

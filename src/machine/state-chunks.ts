@@ -8,6 +8,7 @@
  */
 import { encode } from '../encoding/msgpack.ts';
 import { isTable, PageBuilder, Table } from '../encoding/immutable-sorted-map.ts';
+import { repaired } from './byte-guard.ts';
 import { canonicalInPlace, decodeList, sizeOf } from './plain-data.ts';
 
 /**
@@ -37,8 +38,11 @@ type Container = readonly unknown[] | Readonly<Record<string, unknown>> | Table<
  */
 export function* sectionsOf(state: unknown): Generator<Uint8Array, void, undefined> {
   if (isLarge(state)) yield* containerSections(state);
-  else yield encode([code.parts, state]);
+  else yield encodeParts([code.parts, state]);
 }
+
+/** The page runs between two sections, so each is repaired right before it is encoded. */
+const encodeParts = (parts: readonly unknown[]): Uint8Array => encode(parts.map(repaired));
 
 function isLarge(value: unknown): value is Container {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return false;
@@ -52,7 +56,7 @@ function* containerSections(container: Container): Generator<Uint8Array, void, u
   for (const part of itemsOf(container)) {
     const isOpened = isLarge(part);
     if (parts.length > 1 && (isOpened || size > sectionBytes)) {
-      yield encode(parts);
+      yield encodeParts(parts);
       parts = [code.parts];
       size = 0;
     }
@@ -63,7 +67,7 @@ function* containerSections(container: Container): Generator<Uint8Array, void, u
       size += sizeOf(part);
     }
   }
-  if (parts.length > 1) yield encode(parts);
+  if (parts.length > 1) yield encodeParts(parts);
   yield encode([code.close]);
 }
 

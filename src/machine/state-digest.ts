@@ -6,6 +6,7 @@
  * state at the start of the computation.
  */
 import { isTable, Table } from '../encoding/immutable-sorted-map.ts';
+import { repaired } from './byte-guard.ts';
 import { isDate } from './plain-data.ts';
 
 /** An incremental computation of a state's checksum. */
@@ -96,8 +97,9 @@ export class StateHasher implements DigestWork {
 
   #readObject(value: object): void {
     if (value instanceof Uint8Array) {
-      this.steps += value.byteLength / unitsInStep;
-      this.#add(hashOfBytes(value));
+      const bytes = repaired(value);
+      this.steps += bytes.byteLength / unitsInStep;
+      this.#add(hashOfBytes(bytes));
     } else if (isDate(value)) {
       this.#add(mixHash(seeds.date, hashOfNumber(value.getTime())));
     } else {

@@ -148,7 +148,7 @@ test('a machine receives byte arrays as plain Uint8Array copies, even from an en
   const [kept] = machine.state;
   expect(kept?.constructor).toBe(Uint8Array);
   expect(String(kept)).toBe('104,105');
-  kept?.fill(0);
+  kept?.subarray(0).fill(0);
   expect([...data]).toEqual(before);
 });
 
