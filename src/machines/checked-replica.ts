@@ -6,7 +6,7 @@ import { type CommandPolicy, openCommandPolicy } from '../machine/command-policy
 import type { CommandOutcome, MachineDefinition } from '../machine/machine.ts';
 import { differenceOf } from '../machine/plain-difference.ts';
 import type { ReducerMachine } from '../machine/reducer.ts';
-import { hostRegion } from '../machine/region.ts';
+import { hostRegion } from '../machine/host-region.ts';
 import { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import { currentSeal } from '../machine/rules-scope.ts';
 import type { Seal } from '../machine/seal.ts';
