@@ -44,11 +44,9 @@ const subjects: Record<Cause, string> = { zone: 'the time zone', locale: 'the lo
 
 const remedies: Record<Cause, string> = {
   zone:
-    "Remove `utc: false` in a new release or version, so that the rules run in the group's time zone, or pass a " +
-    '`timeZone` to `Intl`',
-  locale:
-    "Remove `utc: false` in a new release or version, so that the rules run in the group's locale, or pass a " +
-    'locale, as in `a.localeCompare(b, "en")`',
+    'Name the zone in each call, as with the `timeZone` of `Intl`, or remove `utc: false` in a new release or version. ' +
+    'See "Date libraries" in docs/guides/determinism.md',
+  locale: 'Pass a locale, as in `a.localeCompare(b, "en")`, or remove `utc: false` in a new release or version',
   sort:
     'A comparator must not be random, and must return a negative number, a positive number, or 0 for a tie. ' +
     'To shuffle, swap items at positions from `context.random` (Fisher-Yates)',

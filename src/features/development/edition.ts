@@ -14,9 +14,11 @@ import { decodeAt } from '../../machine/pinning.ts';
 import { isDate } from '../../machine/plain-data.ts';
 import { differenceOf } from '../../machine/plain-difference.ts';
 import type { ReducerMachine } from '../../machine/reducer.ts';
+import { currentSeal } from '../../machine/rules-scope.ts';
 import { EnvironmentCheck } from './environment-check.ts';
 import type { FirstOutcomes } from './first-outcomes.ts';
 import { IdentityCheck, type Outcome } from './identity-check.ts';
+import { PackageCheck } from './package-check.ts';
 
 export type AnyDefinition = MachineDefinition<unknown, unknown, unknown>;
 export type AnyInstance = MachineInstance<unknown, unknown>;
@@ -35,10 +37,14 @@ type Source = 'log' | 'journal';
 
 declare const process: { readonly env: { readonly NODE_ENV?: string } };
 
-/** Returns null in a page without a bundler. In a production build, bundlers see that the check is unused. */
-function newEnvironmentCheck(): EnvironmentCheck | null {
+/** Returns null in a page without a bundler. In a production build, bundlers see that the checks are unused. */
+function newChecks(
+  report: (refusal: string) => void,
+): { environment: EnvironmentCheck; packages: PackageCheck } | null {
   try {
-    return process.env.NODE_ENV === 'production' ? null : new EnvironmentCheck();
+    return process.env.NODE_ENV === 'production'
+      ? null
+      : { environment: new EnvironmentCheck(), packages: new PackageCheck(report) };
   } catch {
     return null;
   }
@@ -52,7 +58,7 @@ export class Edition {
   /** The parts of states that `#hasNewEmptyObject` has visited. */
   readonly #visited = new WeakSet<object>();
   readonly #identity: IdentityCheck | null;
-  readonly #environment = newEnvironmentCheck();
+  readonly #checks = newChecks((refusal) => this.warn('package', `is refused. ${refusal}`));
   #replayChecksMs = 0;
   #tableChecksMs = 0;
   #nextCheck = 0;
@@ -79,7 +85,7 @@ export class Edition {
       if (source === 'journal') this.#replayChecksMs += Date.now() - start;
     };
     try {
-      const applied = instance.apply(body, context);
+      const applied = this.#checkingPackages(instance.form, () => instance.apply(body, context));
       this.#outcomes.record(context, true);
       if (isChecked && !this.#warned.has('table') && this.#hasNewEmptyObject([instance.state, applied.result]))
         this.#checkTables(before, body, context);
@@ -87,14 +93,24 @@ export class Edition {
       return applied;
     } catch (cause) {
       if (this.#outcomes.record(context, false)) this.skipped(`the earlier command at index ${context.index}`, cause);
-      if (isChecked && !isExhaustion(cause)) check({ rejection: reasonOf(cause), state: before });
+      if (isChecked && !isExhaustion(cause) && !this.#warned.has('package'))
+        check({ rejection: reasonOf(cause), state: before });
       throw cause;
     }
   }
 
+  #checkingPackages<Value>(version: number, action: () => Value): Value {
+    const hasGroupRegion = Boolean(currentSeal()) && this.code.sealedOptionsOf?.(version)?.region === 'group';
+    // An earlier version is deployed, and cannot be corrected.
+    return this.#checks && hasGroupRegion && version === this.code.version
+      ? this.#checks.packages.run(action)
+      : action();
+  }
+
   #checkEnvironment(before: AnyInstance, body: Uint8Array, context: ApplyContext): void {
     if (this.#warned.has('determinism')) return;
-    for (const [cause, warning] of this.#environment?.find(before, body, context) ?? []) this.warn(cause, warning);
+    for (const [cause, warning] of this.#checks?.environment.find(before, body, context) ?? [])
+      this.warn(cause, warning);
   }
 
   #checkIdentity(
