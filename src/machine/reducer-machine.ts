@@ -52,7 +52,7 @@ import { assertRegionAvailable, utcRegion, withGroupRegion, withRegion } from '.
 import { isEmptyTag, isFingerprint, type ReleaseClaim, taggedRelease } from './releases/fingerprint.ts';
 import { asRules, currentSeal, optionsOf, type ScopedRules } from './rules-scope.ts';
 import { encodeDue } from './schedule.ts';
-import type { GroupRegion, RunOptions } from './seal.ts';
+import { type GroupRegion, type RunOptions, sealedOptions } from './seal.ts';
 import { sectionsOf, StateReader } from './state-chunks.ts';
 import { type DigestWork, StateHasher } from './state-digest.ts';
 import { checkAtSender, validateSchema, parse, parseUnchanged } from './schema.ts';
@@ -343,16 +343,9 @@ function enterRegion<Value>({ region }: RunOptions, action: () => Value): Value 
   return region === 'group' && seal ? withGroupRegion(seal, action) : action();
 }
 
-function scopedRules(
-  version: number,
-  { pinned, utc }: Pick<AnyOptions<never, never, never>, 'pinned' | 'utc'>,
-): ScopedRules {
-  const chosen = utc ? 'utc' : 'own';
-  return {
-    version,
-    sealed: { pinned: pinned ?? true, region: utc === undefined ? 'group' : chosen },
-    unsealed: { pinned: pinned ?? utc === true, region: chosen },
-  };
+function scopedRules(version: number, options: Pick<AnyOptions<never, never, never>, 'pinned' | 'utc'>): ScopedRules {
+  const { pinned, utc = false } = options;
+  return { version, sealed: sealedOptions(options), unsealed: { pinned: pinned ?? utc, region: utc ? 'utc' : 'own' } };
 }
 
 /** Returns the canonical form of a state, or null if `canonical` refuses it. */

@@ -23,6 +23,18 @@ export interface RunOptions {
   readonly region: 'group' | 'utc' | 'own';
 }
 
+/** Returns how a version with these options of `defineMachine` runs under a seal. */
+export function sealedOptions({
+  pinned = true,
+  utc,
+}: {
+  readonly pinned?: boolean;
+  readonly utc?: boolean;
+}): RunOptions {
+  if (utc === undefined) return { pinned, region: 'group' };
+  return { pinned, region: utc ? 'utc' : 'own' };
+}
+
 /** What an upgrade entry proposes. Only a group's first such entry sets the region and the seed. */
 export interface SealTerms extends GroupRegion {
   /** Two 32-bit integers that make the group's random numbers differ from those of other groups. */

@@ -1,5 +1,5 @@
 /**
- * Finds four uses of the clock and of randomness that `pinned` does not make safe. The list is closed: running the
+ * Finds four uses of the clock and of randomness that a seal does not make safe. The list is closed: running the
  * code, as `checkMachine` does, finds more than further patterns would.
  */
 import { CodeFlow, isCall, keyOf } from './code-flow.ts';

@@ -1,4 +1,6 @@
-/** Checks a new release for direct uses of a clock or of randomness that nothing pins, or that `pinned` cannot help. */
+/** Checks a new release for the uses of clocks, randomness and date packages that a seal does not make safe. */
+import { cachingPackages, cachingRefusal } from '../../machine/caching-packages.ts';
+import type { RunOptions } from '../../machine/seal.ts';
 import { Origins, type Use } from './origins.ts';
 import { findPinningGaps, type PinningGap, proposerCode } from './pinning-gaps.ts';
 import { type ReachedCode, reachedCode } from './reached-code.ts';
@@ -8,8 +10,8 @@ import { child, descendants, nameOf, type Node } from './syntax.ts';
 import { type Part, topLevelOf } from './top-level.ts';
 import type { WorkingRules } from './working-rules.ts';
 
-const pinnable = new Set(['Date.now', 'new Date()', 'Date()', 'Math.random']);
-const neverPinned = new Set(['crypto.randomUUID', 'crypto.getRandomValues', 'performance.now']);
+const pinnable = new Set(['Date.now', 'new Date()', 'Date()', 'Math.random', 'performance.now']);
+const neverPinned = new Set(['crypto.randomUUID', 'crypto.getRandomValues']);
 
 function describe({ name, member, parent }: Reference): string {
   if (member !== null) return `${name}.${member}`;
@@ -37,10 +39,10 @@ function temporalClocksIn(part: Part, origins: Origins): Use[] {
 }
 
 const pinningAdvice =
-  'Add `pinned: true` to `defineMachine`, which gives `apply` the same value at each replay. That does not help in ' +
-  '`initial`, `due` or a comparator, and does not make the time a unique id.';
+  'Remove `pinned: false` from `defineMachine`, so that `apply` gets the same value at each replay. That does not ' +
+  'help in `initial`, `due` or a comparator, and does not make the time a unique id.';
 
-/** @param gaps they have advice of their own, because `pinned` is no remedy for them */
+/** @param gaps they have advice of their own, because pinning is no remedy for them */
 function refuseIn(part: Part, origins: Origins, isPinned: boolean, gaps: readonly PinningGap[]): void {
   const exempt = new Set<Node | undefined>(descendants(part.code).flatMap(proposerCode).flatMap(descendants));
   for (const { name: use, node, isDeferred } of [...directUsesIn(part), ...temporalClocksIn(part, origins)]) {
@@ -52,7 +54,7 @@ function refuseIn(part: Part, origins: Origins, isPinned: boolean, gaps: readonl
     if (gaps.some((gap) => gap.part === part && gap.use === use)) throw new Refusal(problem, ...texts);
     throw new Refusal(
       problem,
-      canBePinned ? pinningAdvice : '`pinned` does not cover that.',
+      canBePinned ? pinningAdvice : "The group's seal does not cover that.",
       'You can use `context.wallTime` or `context.random` instead, or put the value into the command.',
       ...texts,
     );
@@ -67,31 +69,27 @@ async function replayedCode(working: WorkingRules, drafts: Iterable<string>): Pr
   return replayed;
 }
 
-const zoneCachingPackage = '@internationalized/date';
-
 const zoneCacheAdvice =
-  `The rules use ${zoneCachingPackage}, which caches the user's time zone. With \`utc\`, a browser in a zone that the ` +
+  "The rules use @internationalized/date, which caches the user's time zone. With `utc`, a browser in a zone that the " +
   "rules name then computes wrong times, and the page can take UTC for the user's zone. Unless you have done so, call " +
   '`setLocalTimeZone(new Intl.DateTimeFormat().resolvedOptions().timeZone)` of that package in the first module that ' +
   'the page imports. That needs version 3.12 or later. See "Date libraries" in docs/guides/determinism.md.';
 
-function usesZoneCache({ externals }: ReachedCode): boolean {
+function usesPackage({ externals }: ReachedCode, name: string): boolean {
   return externals.some(
-    ({ target, link }) =>
-      target.kind === 'package' && target.record.name === zoneCachingPackage && link.imported !== '',
+    ({ target, link }) => target.kind === 'package' && target.record.name === name && link.imported !== '',
   );
 }
 
 /**
- * Returns warnings about the uses that `pinned` or `utc` does not make safe. The former are refused only with both
- * `strict` and `utc`, because projects without that option have always been able to release them.
- * @param options the plugin's `strict`, and the options of the machine
+ * Returns warnings about the uses that a seal does not make safe. With `strict`, it refuses most of them instead.
+ * @param options the plugin's `strict`, and how the machine runs under a seal
  * @throws Refusal
  */
 export async function checkUnpinnedInput(
   working: WorkingRules,
   drafts: Iterable<string>,
-  options: { readonly strict: boolean; readonly pinned: boolean; readonly utc: boolean },
+  options: RunOptions & { readonly strict: boolean },
 ): Promise<string[]> {
   const replayed = await replayedCode(working, drafts);
   const found = replayed.flatMap(findPinningGaps);
@@ -102,8 +100,9 @@ export async function checkUnpinnedInput(
     for (const part of parts) refuseIn(part, origins, options.pinned, gaps);
   }
   const texts = gaps.map(({ text }) => text);
-  if (texts.length > 0 && options.strict && options.utc)
-    throw new Refusal('Nothing was released:', ...texts, `Then run ${releaseCommand} again.`);
-  if (options.utc && replayed.some(usesZoneCache)) texts.push(zoneCacheAdvice);
+  const used = cachingPackages.filter((name) => replayed.some((code) => usesPackage(code, name)));
+  const refused = [...(options.strict ? texts : []), ...(options.region === 'group' ? used.map(cachingRefusal) : [])];
+  if (refused.length > 0) throw new Refusal('Nothing was released:', ...refused, `Then run ${releaseCommand} again.`);
+  if (options.region === 'utc' && used.includes('@internationalized/date')) texts.push(zoneCacheAdvice);
   return texts.map((text) => `Warning: ${text}`);
 }

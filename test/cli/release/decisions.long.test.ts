@@ -44,12 +44,13 @@ describe('the rules', () => {
     expect(await project.check()).toBe(await project.firstId());
   });
 
-  test('may read the clock in a strict project only if it is pinned', async () => {
+  test('may read the clock in a strict project unless it has `pinned: false`', async () => {
     const project = new LedgerProject();
     project.configure({ strict: true });
     project.edit(project.file, 'result: null', 'result: Date.now()');
+    project.edit(project.file, 'name:', 'pinned: false, name:');
     expect(await project.refusal()).toContain('differs at each replay');
-    project.edit(project.file, 'name:', 'pinned: true, name:');
+    project.edit(project.file, 'pinned: false, ', '');
     expect(await project.release()).toContain('Released');
   });
 

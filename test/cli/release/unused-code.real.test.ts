@@ -19,8 +19,9 @@ test('releases and builds rules whose barrel file has code of the page', fullTie
   project.edit('vite.config.js', "board.ts'", "board.ts', { strict: true }");
   project.edit('src/board.ts', 'export const limit = 3;', "import { most as limit } from './shared';");
   project.edit('src/board.ts', 'result: null', 'result: Date.now()');
-  expect(await project.refusal()).toContain('Add `pinned: true`');
-  project.edit('src/board.ts', "name: 'board',", "name: 'board', pinned: true,");
+  project.edit('src/board.ts', "name: 'board',", "name: 'board', pinned: false,");
+  expect(await project.refusal()).toContain('Remove `pinned: false`');
+  project.edit('src/board.ts', ' pinned: false,', '');
   await project.release();
   project.edit('src/shared/config.ts', 'export', 'export const animationMs = 150;\nexport');
   expect([idOf(await project.build())]).toEqual(project.ids());

@@ -24,7 +24,7 @@ function projectWith(options: string, code = ''): FrozenProject {
 }
 
 const check = (project: FrozenProject, options = {}, drafts: string[] = []): Promise<string[]> =>
-  checkUnpinnedInput(project.working(), drafts, { strict: true, pinned: true, utc: false, ...options });
+  checkUnpinnedInput(project.working(), drafts, { strict: false, pinned: true, region: 'group', ...options });
 
 const inDue = 'in `due`';
 const inInitial = 'to build `initial`';
@@ -67,19 +67,19 @@ test.each<[string, string?]>([
   ['initial: reduce(undefined, {})', 'const reduce = (list = [], { type }) => (type ? [now()] : list);'],
   ['initial: a(0), due: b', 'const a = (n) => ({ ...b(n.n), n: a(n).n }); const b = (n) => ({ ...a(n.n), ...b(n) });'],
 ])('accepts %s', async (options, code) => {
-  expect(await check(projectWith(options, code), { utc: true })).toEqual([]);
+  expect(await check(projectWith(options, code), { strict: true })).toEqual([]);
 });
 
-test('refuses only with both `strict` and `utc`, and names the lines as they are written', async () => {
+test('refuses only with `strict`, and names the lines as they are written', async () => {
   const project = projectWith('due: () => now()');
   const text = /src\/helpers.ts:1 \(through .*src\/rules.ts:7\) uses `Date.now` in `due`.*`context.time`/;
-  await expect(check(project, { utc: true })).rejects.toThrow(text);
-  for (const options of [{}, { strict: false }, { strict: false, utc: true }, { strict: false, pinned: false }])
+  await expect(check(project, { strict: true })).rejects.toThrow(text);
+  for (const options of [{}, { region: 'utc' }, { pinned: false }])
     expect(await check(project, options)).toEqual([expect.stringMatching(text)]);
 });
 
 test('refuses an unpinned clock in `due` without advising `pinned`', async () => {
-  const refusal = await check(projectWith('due: () => now()'), { pinned: false }).catch(String);
+  const refusal = await check(projectWith('due: () => now()'), { strict: true, pinned: false }).catch(String);
   expect(refusal).toContain(inDue);
   expect(refusal).not.toContain('pinned');
 });

@@ -118,15 +118,16 @@ describe('a migration that imports unused code of a release', () => {
 
 describe('a strict release', () => {
   const verdictOf = (project: FrozenProject, isPinned: boolean, drafts: string[] = []): Promise<string> =>
-    checkUnpinnedInput(project.working(), drafts, { strict: true, pinned: isPinned, utc: false }).then(
+    checkUnpinnedInput(project.working(), drafts, { strict: true, pinned: isPinned, region: 'group' }).then(
       () => 'accepted',
       String,
     );
 
   test.each([
-    ['() => Date.now()', 'Add `pinned: true`', 'accepted'],
-    ['() => new Date()', 'Add `pinned: true`', 'accepted'],
-    ['(random = Math.random) => random()', 'Add `pinned: true`', 'accepted'],
+    ['() => Date.now()', 'Remove `pinned: false`', 'accepted'],
+    ['() => new Date()', 'Remove `pinned: false`', 'accepted'],
+    ['(random = Math.random) => random()', 'Remove `pinned: false`', 'accepted'],
+    ['() => performance.now()', 'Remove `pinned: false`', 'accepted'],
     ['{ initial: Date.now() }', 'while it loads', 'while it loads'],
     ['() => crypto.randomUUID()', 'does not cover', 'does not cover'],
     ['(performance) => new Date(performance.now)', 'accepted', 'accepted'],

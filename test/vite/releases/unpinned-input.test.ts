@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { checkUnpinnedInput } from '../../../src/vite/releases/unpinned-input.ts';
 import { FrozenProject } from './frozen-project.ts';
 
-const packages = ['temporal-polyfill', '@js-temporal/polyfill', '@internationalized/date'];
+const packages = ['temporal-polyfill', '@js-temporal/polyfill', '@internationalized/date', 'luxon'];
 
 function projectWith(head: string, body: string, time = ''): FrozenProject {
   const project = new FrozenProject({
@@ -18,7 +18,7 @@ function projectWith(head: string, body: string, time = ''): FrozenProject {
 }
 
 const check = (project: FrozenProject, options = {}, drafts: string[] = []): Promise<string[]> =>
-  checkUnpinnedInput(project.working(), drafts, { strict: true, pinned: true, utc: true, ...options });
+  checkUnpinnedInput(project.working(), drafts, { strict: true, pinned: true, region: 'utc', ...options });
 
 describe('an imported `Temporal.Now`', () => {
   const named = "import { Temporal } from 'temporal-polyfill';";
@@ -95,8 +95,17 @@ describe('the remedy for `@internationalized/date`', () => {
     expect(warnings).toEqual([expect.stringMatching(/^Warning: .*@internationalized\/date.*setLocalTimeZone/)]);
   });
 
-  test('is left out without `utc`, or if only the page uses the package', async () => {
-    expect(await check(projectWith(head, 'return parse(it);', time), { utc: false })).toEqual([]);
+  test('is left out with `utc: false`, or if only the page uses the package', async () => {
+    expect(await check(projectWith(head, 'return parse(it);', time), { region: 'own' })).toEqual([]);
     expect(await check(projectWith(head, 'return most;', time))).toEqual([]);
   });
+});
+
+test.each(['luxon', '@internationalized/date'])("%s is refused in rules that have the group's region", async (name) => {
+  const time = `import { read } from '${name}'; export const parse = (text) => read(text), most = 3;`;
+  const using = (body: string) => projectWith("import { most, parse } from './time.ts';", body, time);
+  const options = { strict: false, region: 'group' };
+  await expect(check(using('return parse(it);'), options)).rejects.toThrow(new RegExp(`use ${name}, .*utc: false`));
+  expect(await check(using('return parse(it);'), { region: 'own' })).toEqual([]);
+  expect(await check(using('return most;'), options)).toEqual([]);
 });

@@ -1,4 +1,5 @@
 /** Decides whether the groups of each parent can move to a candidate, and asks for a migration where they cannot. */
+import { sealedOptions } from '../../../src/machine/seal.ts';
 import { Refusal, releaseCommand, shown } from '../../../src/vite/releases/refusal.ts';
 import type { Release } from '../../../src/vite/releases/release.ts';
 import { checkUnpinnedInput } from '../../../src/vite/releases/unpinned-input.ts';
@@ -74,8 +75,7 @@ export const uncheckedTypes = (reason: string): string =>
 export async function examine(examination: Examination): Promise<string[]> {
   const { project, working, frozen, parents, drafts, wantsDrafts, isDryRun } = examination;
   const evaluated = await evaluate(project, working, frozen, parents);
-  const isSet = (option: string): boolean => Reflect.get(evaluated.machine.definedBy ?? {}, option) === true;
-  const options = { strict: working.isStrict, pinned: isSet('pinned'), utc: isSet('utc') };
+  const options = { strict: working.isStrict, ...sealedOptions(evaluated.machine.definedBy ?? {}) };
   const warnings = await checkUnpinnedInput(working, drafts.values(), options);
   const types = await checkTypes(working.folder, frozen, parents);
   const findings = 'steps' in types ? types.steps : [];
