@@ -7,6 +7,9 @@ import { withSeal } from '../src/machine/rules-scope.ts';
 import type { Seal } from '../src/machine/seal.ts';
 import { type Measure, timed } from './measure.ts';
 
+/** Short enough that other processes interrupt few rounds. */
+const roundMs = 0.5;
+
 const machine = defineMachine({
   name: 'weekdays',
   initial: 0,
@@ -24,13 +27,13 @@ function commandsUnder(seal: Seal | null): () => void {
   };
 }
 
-export const seal: Measure = (report, { rounds = 15 }) => {
+export const seal: Measure = (report, { rounds = 1001 }) => {
   const own: Seal = { ...hostRegion(), seed: [1, 2], options: null, index: 0, version: 1 };
   const other = { ...own, timeZone: own.timeZone === 'Europe/Berlin' ? 'Asia/Tokyo' : 'Europe/Berlin' };
   // The baseline comes first, because replacing the globals makes the engine compile code that uses them again.
-  const [floor = Number.NaN] = timed(rounds, [commandsUnder(null)]);
+  const [floor = Number.NaN] = timed(rounds, [commandsUnder(null)], roundMs);
   for (const [zone, sealed] of Object.entries({ own, other })) {
-    const [value = Number.NaN] = timed(rounds, [commandsUnder(sealed)]);
+    const [value = Number.NaN] = timed(rounds, [commandsUnder(sealed)], roundMs);
     report({ name: `seal.${zone}-zone`, value, floor, unit: 'ms', n: rounds });
   }
 };
