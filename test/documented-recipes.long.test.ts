@@ -26,9 +26,8 @@ interface Dice {
 const { list } = (await recipe('state-machines.md', 'list')) as {
   list: MachineDefinition<{ id: string; text: string }[], object, null>;
 };
-const { game, shuffle } = (await recipe('determinism.md', 'game')) as {
-  game: MachineDefinition<{ deck: number[] }, object, null>;
-  shuffle: () => object;
+const { game } = (await recipe('determinism.md', 'game')) as {
+  game: MachineDefinition<{ deck: number[] }, string, null>;
 };
 const { club } = (await recipe('determinism.md', 'club')) as {
   club: MachineDefinition<{ names: string[]; turns: string[] }, object, null>;
@@ -66,7 +65,7 @@ test('games with the same log positions get different, complete decks', async ()
   const decks = new Set<string>();
   for (let count = 0; count < 3; count++) {
     const { ann, bob } = await open(game);
-    await ann.propose(shuffle());
+    await ann.propose('shuffle');
     const { deck } = await bob.read();
     expect(deck).toEqual(ann.group.state.deck);
     expect(deck.toSorted((a, b) => a - b)).toEqual([...Array(52).keys()]);

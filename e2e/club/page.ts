@@ -1,5 +1,5 @@
 /**
- * A page with the rules from "Run the rules in UTC" in docs/guides/determinism.md. It joins the invite in its address,
+ * A page with the rules from "Time zone and locale" in docs/guides/determinism.md. It joins the invite in its address,
  * or else creates a group.
  */
 import 'virtual:readme/local-zone.ts';

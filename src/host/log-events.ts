@@ -22,7 +22,7 @@ export const logEvents = {
   ],
   'group.diverged': [
     'warn',
-    "the state differs from the group's: run `checkMachine`, and look for the time zone or the locale (`utc: true`), a random comparator, a module's variable, or an edited reducer",
+    "the state differs from the group's: run `checkMachine`, and look for a random comparator, a module's variable, an edited reducer, or the time zone or the locale with `utc: false`",
   ],
   'group.halted': ['error', 'stopped applying commands'],
   'group.resumed': ['info', 'resumed applying commands'],

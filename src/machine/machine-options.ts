@@ -50,16 +50,17 @@ export interface MachineOptions<State, Command, Result> {
   apply(state: State, command: Command, context: ApplyContext): Applied<State, Result>;
   readonly may?: undefined;
   /**
-   * Makes `Date` and `Math.random` follow from the log entry while a command is applied or predicted, also inside
-   * packages and in earlier versions. The clock shows `context.wallTime`, and the numbers are predictable. It does not
-   * cover `initial`, `due` or `crypto`. For the time zone and the locale, add `utc`. Default: false.
+   * Whether the clocks and `Math.random` follow from the log entry while a command is applied or predicted, also inside
+   * packages. The clocks show `context.wallTime`, the numbers are predictable, and the random functions of `crypto`
+   * throw. `initial` and `due` are never pinned. An explicit `true` also pins `Date` and `Math.random` in the commands
+   * from before a group's seal. Change it in a deployed machine only in a new release or version. Default: true.
    */
   readonly pinned?: boolean;
   /**
-   * Makes UTC and `en-US` the default time zone and locale of this version's schema and functions, also inside
-   * packages. An explicit zone or locale still works. It does not cover `initial`, or earlier versions. Add it to a
-   * deployed machine only in a new release, or in the next `version` with `previous`. Requires `pinned`. Default:
-   * false.
+   * Chooses the default time zone and locale of this version's schema and functions, also inside packages: UTC and
+   * `en-US` if true, and each member's own if false. It does not cover `initial`, or earlier versions. Change it in a
+   * deployed machine only in a new release, or in the next `version` with `previous`. Default: those of the group,
+   * `group.region`.
    */
   readonly utc?: boolean;
   /**

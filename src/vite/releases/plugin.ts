@@ -11,7 +11,8 @@ export interface ReleasesOptions {
   readonly folder?: string | undefined;
   /**
    * Refuses a deployment that has unreleased rules or types, or lacks a release of the live site. A pull request's
-   * preview builds without a release, and has groups of its own. Default: `false`.
+   * preview builds without a release, and has groups of its own. `flotilla release` then also refuses rules that use a
+   * clock or randomness which the group's seal does not cover. Default: `false`.
    */
   readonly strict?: boolean | undefined;
   /** The URL of the live site. Needs `strict`. Default: what `flotilla deploy` has recorded, or the host names. */
