@@ -28,6 +28,11 @@ type Pages<Key, Value> = readonly TablePage<Key, Value>[];
 /** The average number of keys per page. */
 const averageKeysPerPage = 64;
 
+let conversions = 0;
+
+/** Counts the calls of `toJSON`, one of which may start a copy that is no table. */
+export const jsonConversions = (): number => conversions;
+
 /** See `readingRows`. */
 let readRow: ((value: unknown) => unknown) | null = null;
 
@@ -51,7 +56,7 @@ export function readingRows<Value>(read: (value: unknown) => unknown, action: ()
  * An immutable sorted map for large machine states. `set` and `delete` return a new table that shares most of its
  * memory with the old one: they copy only the list of pages and the affected page, which holds about 64 entries. Keys
  * must be either all strings (sorted by UTF-16 code unit) or all finite numbers. `structuredClone` turns a table into
- * `{}`, so never clone a state that has one.
+ * `{}`, so a command that clones one is rejected.
  */
 export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Value]> {
   #pages: Pages<Key, Value>;
@@ -96,6 +101,11 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
     const table = new Table<Key, Value>();
     table.#pages = pages;
     return table;
+  }
+
+  /** Returns another table with the same entries, without reading any. @internal */
+  static twinOf<Key, Value>(table: Table<Key, Value>): Table<Key, Value> {
+    return Table.ofPages(table.#pages);
   }
 
   /** The number of entries. */
@@ -200,6 +210,7 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
 
   /** Converts the table to a plain object, for `JSON.stringify`, logs and tests. */
   toJSON(): Readonly<Record<string, Value>> {
+    conversions++;
     return Object.fromEntries(this) as Record<string, Value>;
   }
 }

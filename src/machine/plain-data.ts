@@ -74,6 +74,7 @@ interface CanonicalPass {
   /** The ancestors of the value being visited, for detecting cycles and excessive depth. */
   readonly path: object[];
   size: number;
+  readonly onEmptyObject?: (() => void) | undefined;
 }
 
 /** The range of an array that must be visited, and the outline and the total size of the elements outside it. */
@@ -114,7 +115,7 @@ class CanonicalValue extends IdentityBase {
     if (isLarge) CanonicalValue.#largeObjectMarks.set(value, mark);
   }
 
-  private static markOf(value: unknown): CanonicalValue | undefined {
+  static markOf(value: unknown): CanonicalValue | undefined {
     if (typeof value !== 'object' || value === null) return undefined;
     return #outline in value ? value : CanonicalValue.#largeObjectMarks.get(value);
   }
@@ -191,6 +192,7 @@ class CanonicalValue extends IdentityBase {
     if (pass.origin !== 'decoded') checkRecord(value, pass);
     const copy = pass.origin === 'decoded' ? value : copyOfRecord(value);
     const keys = Object.keys(copy);
+    if (keys.length === 0) pass.onEmptyObject?.();
     // Listing 1,000 values takes 5 µs, versus 80 µs for looking up each key. The copy has no getters.
     const fields = isLargeAndFast(keys.length) ? Object.values(copy) : null;
     let outline = 0;
@@ -312,15 +314,24 @@ function grow(pass: CanonicalPass, size: number): void {
  * are already canonical are shared and the rest is copied, so the caller may still mutate the original. Byte arrays
  * cannot be frozen, and are protected instead: see `protected-bytes.ts`.
  * @param previous the canonical value from which this one was derived. It saves time, and never affects the result.
+ * @param onEmptyObject called for each `{}` that was not canonical yet
  * @throws NotPlain if the value is not plain data, is circular, or is too deep or too large
  */
-export function canonical<Value>(value: Value, previous?: unknown): Value {
-  return CanonicalValue.visit(value, { origin: 'computed', anyRealm: false, path: [], size: 0 }, previous) as Value;
+export function canonical<Value>(value: Value, previous?: unknown, onEmptyObject?: () => void): Value {
+  return CanonicalValue.visit(
+    value,
+    { origin: 'computed', anyRealm: false, path: [], size: 0, onEmptyObject },
+    previous,
+  ) as Value;
 }
 
 /** Like `canonical`, but also accepts the tables of other copies of Flotilla, and converts them. */
-export function canonicalMixed<Value>(value: Value, previous?: unknown): Value {
-  return CanonicalValue.visit(value, { origin: 'mixed', anyRealm: false, path: [], size: 0 }, previous) as Value;
+export function canonicalMixed<Value>(value: Value, previous?: unknown, onEmptyObject?: () => void): Value {
+  return CanonicalValue.visit(
+    value,
+    { origin: 'mixed', anyRealm: false, path: [], size: 0, onEmptyObject },
+    previous,
+  ) as Value;
 }
 
 /**
@@ -339,6 +350,11 @@ export function canonicalInitial<Value>(value: Value, origin: 'computed' | 'mixe
 /** Returns the approximate encoded size of a canonical value in bytes, in constant time. */
 export function sizeOf(value: unknown): number {
   return CanonicalValue.sizeOf(value);
+}
+
+/** Returns whether a value is an object that `canonical` has returned, or a part of one. */
+export function isCanonical(value: unknown): boolean {
+  return CanonicalValue.markOf(value) !== undefined;
 }
 
 /** Returns whether a value is canonical, and is or contains a byte array. Takes constant time. */

@@ -21,10 +21,10 @@ import { guardBytes, repaired, transferCount } from './byte-guard.ts';
 import { chain, type Conversion, toConversion } from './command-conversion.ts';
 import { isExhaustion } from './committed-command.ts';
 import { migrationFailed, releaseRequired } from './group-version.ts';
+import { runCommand, runMigration } from './guarded-rules.ts';
 import {
   validateMay,
   type ApplyContext,
-  checkPermission,
   type CommandResult,
   copyContext,
   type Due,
@@ -304,7 +304,7 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
       return this.migrate(previous.migrate(state, from), previous.version);
     if (this.#options.migrate === undefined) return state as State;
     const migrate = (intact: unknown): State => this.#options.migrate?.(intact, from) as State;
-    return this.inRegion(() => this.canonical(guardBytes(state, migrate)));
+    return this.inRegion(() => runMigration(this, state, migrate) as State);
   }
 
   create(version: number): ReducerInstance<State, Command, Result> {
@@ -426,17 +426,9 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   }
 
   #apply(body: Uint8Array, context: ApplyContext): CommandResult<Result> {
-    const running = this.#running;
     if (this.#transfers !== transferCount()) this.#state = repaired(this.#state);
     this.#transfers = transferCount();
-    const applied = guardBytes(this.#state, (intact) => {
-      const command = running.decode(body);
-      checkPermission(running.may, intact, command, context);
-      return running.apply(intact, command, context);
-    });
-    if (applied.state === undefined) throw new Error('the machine must return { state, result }, synchronously');
-    const state = running.canonical(applied.state, this.#state);
-    const result = repaired(running.canonical(applied.result));
+    const { state, result } = runCommand(this.#running, this.#state, body, context);
     const value = result === undefined ? noData : encode(result);
     assertRegionAvailable();
     this.#state = state;

@@ -6,7 +6,7 @@ import { validator } from '../arguments.ts';
 import { seededRandom } from '../core/random.ts';
 import type { Entry, NodeId } from '../core/types.ts';
 import { type HostId, memberId } from '../ids.ts';
-import { findClonedTable } from '../machine/cloned-table.ts';
+import { ClonedTable } from '../machine/cloned-table.ts';
 import { dueContext, duePayload, dueSession } from '../machine/due-entries.ts';
 import { encodeCommand, encodeLogCommand, maxElapsedMs, sessionId } from '../machine/log-command.ts';
 import { validateMachine, type ApplyContext, type LogPosition, type MachineDefinition } from '../machine/machine.ts';
@@ -242,16 +242,12 @@ function checkPass<State, Command, Result>(
     const context = newContext();
     const first = callFirst(reducer, straight.state, command, context, newContext);
     note('in-place', at, first?.mutated ?? null);
-    if (reducer.apply !== undefined) {
-      const clone = findClonedTable(straight.state, command as Command, (...given) =>
-        reducer.apply?.(...given, context),
-      );
-      note('cloned-table', at, clone);
-    }
     const point = pointAfter(straight, entry, at);
     if (first !== null) firstCalls.add(at, first, point);
     if (isRejected(point.verdict) && point.verdict.cause instanceof NotPlain)
       note('unwritable', at, point.verdict.reason);
+    if (isRejected(point.verdict) && point.verdict.cause instanceof ClonedTable)
+      note('cloned-table', at, point.verdict.reason);
     if (straight.nextDue.kind === 'failed') note('due', at, straight.nextDue.error.message);
     restored = attempt(at, 'state', () => restoredFrom(machine, restored)) ?? restored;
     note('restored', at, differenceOfPoints(point, pointAfter(restored, entry, at)));

@@ -3,10 +3,10 @@
  * exposes a reducer that changes them. It is also the only call that sees a module's variable before the command has
  * changed it, so all later runs can agree with each other, and yet differ from this one.
  */
-import { thawed } from '../machine/cloned-table.ts';
 import type { ApplyContext } from '../machine/machine.ts';
 import { differenceOf } from '../machine/plain-difference.ts';
 import type { ReducerMachine } from '../machine/reducer.ts';
+import { thawed } from '../machine/thawed.ts';
 import { letTimePass, withShiftedDate } from '../nondeterminism.ts';
 import { isRejected, type Observation } from './checked-replica.ts';
 

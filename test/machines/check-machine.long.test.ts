@@ -318,7 +318,7 @@ describe('a cloned Table', () => {
   ])('is reported at %s', (path, step) => {
     const [found] = check(step);
     expect(found?.kind).toBe('cloned-table');
-    expect(found?.what).toContain(`${path} has lost its entries: structuredClone`);
+    expect(found?.what).toContain(`${path} is no longer a Table: structuredClone`);
   });
 
   test('is not reported if the reducer puts the table back, or replaces it on purpose', () => {

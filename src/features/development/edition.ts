@@ -1,6 +1,4 @@
 /** One definition of a machine in development mode, from the moment that its module has run until the next edit. */
-import { isTable, Table } from '../../encoding/immutable-sorted-map.ts';
-import { findClonedTable } from '../../machine/cloned-table.ts';
 import { isExhaustion, reasonOf } from '../../machine/committed-command.ts';
 import {
   type ApplyContext,
@@ -10,10 +8,7 @@ import {
   type MachineInstance,
 } from '../../machine/machine.ts';
 import { identityHint, nondeterminismHint, withShiftedDate } from '../../nondeterminism.ts';
-import { decodeAt } from '../../machine/pinning.ts';
-import { isDate } from '../../machine/plain-data.ts';
 import { differenceOf } from '../../machine/plain-difference.ts';
-import type { ReducerMachine } from '../../machine/reducer.ts';
 import { currentSeal } from '../../machine/rules-scope.ts';
 import { EnvironmentCheck } from './environment-check.ts';
 import type { FirstOutcomes } from './first-outcomes.ts';
@@ -25,9 +20,6 @@ export type AnyInstance = MachineInstance<unknown, unknown>;
 
 /** After a determinism check, none runs for this many times its duration. */
 const pauseFactor = 20;
-
-/** The checks for cloned tables may take this long before they are limited by `pauseFactor` too. */
-const tableCheckAllowanceMs = 1000;
 
 /** The identity checks of replayed commands end after this long, so that an edit of a long history stays quick. */
 const replayCheckAllowanceMs = 200;
@@ -55,12 +47,9 @@ export class Edition {
   readonly #loadedAt = Date.now();
   readonly #warned = new Set<string>();
   readonly #outcomes: FirstOutcomes;
-  /** The parts of states that `#hasNewEmptyObject` has visited. */
-  readonly #visited = new WeakSet<object>();
   readonly #identity: IdentityCheck | null;
   readonly #checks = newChecks((refusal) => this.warn('package', `is refused. ${refusal}`));
   #replayChecksMs = 0;
-  #tableChecksMs = 0;
   #nextCheck = 0;
 
   constructor(code: AnyDefinition, outcomes: FirstOutcomes) {
@@ -70,8 +59,7 @@ export class Edition {
   }
 
   /**
-   * Applies a committed command. Warns if it loses a `Table`, depends on identity or on the browser, or fails only
-   * since an edit.
+   * Applies a committed command. Warns if it depends on identity or on the browser, or fails only since an edit.
    */
   apply(instance: AnyInstance, body: Uint8Array, context: ApplyContext, source: Source): CommandResult<unknown> {
     const isChecked = 'apply' in this.code && instance.form === this.code.version;
@@ -87,8 +75,6 @@ export class Edition {
     try {
       const applied = this.#checkingPackages(instance.form, () => instance.apply(body, context));
       this.#outcomes.record(context, true);
-      if (isChecked && !this.#warned.has('table') && this.#hasNewEmptyObject([instance.state, applied.result]))
-        this.#checkTables(before, body, context);
       if (isChecked) check({ rejection: null, state: instance.state, result: applied.result });
       return applied;
     } catch (cause) {
@@ -125,27 +111,6 @@ export class Edition {
     if (what === null) return;
     const problem = `a snapshot before the command at index ${context.index} would change ${what}`;
     this.warn('identity', `depends on object identity: in production, ${problem}. ${identityHint}`);
-  }
-
-  /** Returns whether a value may have a cloned table. States share their unchanged parts, so this is cheap. */
-  #hasNewEmptyObject(value: unknown): boolean {
-    if (typeof value !== 'object' || value === null || this.#visited.has(value)) return false;
-    if (value instanceof Uint8Array || isDate(value)) return false;
-    this.#visited.add(value);
-    const parts: readonly unknown[] = isTable(value) ? [Table.pagesOf(value)] : Object.values(value);
-    if (parts.length === 0) return !Array.isArray(value);
-    return parts.map((part) => this.#hasNewEmptyObject(part)).includes(true);
-  }
-
-  #checkTables(before: unknown, body: Uint8Array, context: ApplyContext): void {
-    const start = Date.now();
-    if (this.#tableChecksMs > tableCheckAllowanceMs + (start - this.#loadedAt) / pauseFactor) return;
-    const reducer = this.code as ReducerMachine<unknown, unknown, unknown>;
-    const problem = findClonedTable(before, decodeAt(reducer, body, context), (...given) =>
-      reducer.apply(...given, copyContext(context)),
-    );
-    this.#tableChecksMs += Date.now() - start;
-    if (problem !== null) this.warn('table', `clones a Table in the command at index ${context.index}, so ${problem}`);
   }
 
   /** Returns whether a command was proposed before this code was loaded. */

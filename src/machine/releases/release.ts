@@ -6,8 +6,8 @@
  * Two branches can give one version number to different code. Whatever decides the meaning of an entry therefore starts
  * from a fingerprint, and looks only at that release and its ancestors, which are the same in all code that has it.
  */
-import { guardBytes } from '../byte-guard.ts';
 import type { Conversion } from '../command-conversion.ts';
+import { runMigration } from '../guarded-rules.ts';
 import type { MachineDefinition, MachineInstance, Pinning } from '../machine.ts';
 import { differenceOf } from '../plain-difference.ts';
 import { type Fingerprint, tagOf, withoutTag, withTag } from './fingerprint.ts';
@@ -159,9 +159,10 @@ export class Release {
     let current = state;
     for (const [step, to] of this.#requirePathFrom(base)) {
       if (step.migrate === undefined) continue;
-      current = guardBytes(current, (before) => to.rules.inRegion(() => step.migrate?.(before, step.previous.version)));
+      const migrate = (before: unknown): unknown =>
+        to.rules.inRegion(() => step.migrate?.(before, step.previous.version));
+      current = runMigration(to.rules, current, migrate);
       if (current === undefined) throw new Error('`migrate` returned no state');
-      current = to.rules.canonical(current);
     }
     return current;
   }

@@ -274,7 +274,7 @@ test('an edit or a reload warns only about a command that was accepted at first'
   expect(warnings).toEqual([expect.stringContaining('no b')]);
 });
 
-test('a reducer that clones a Table causes a warning, in a command and in a replay, and its effect stays', async () => {
+test('a reducer that clones a Table is refused, in a command and in a replay', async () => {
   const board = (copy: (state: object) => object) =>
     developmentMode(
       defineMachine<object, string, null>({
@@ -285,10 +285,10 @@ test('a reducer that clones a Table causes a warning, in a command and in a repl
     );
   const tabs = new Tabs();
   const group = await tabs.opened(tabs.open(0).create(board(structuredClone), signalingUrl));
-  await tabs.outcome(group.propose('Plan'));
-  expect(warnings).toEqual([expect.stringContaining('state.cards has lost its entries')]);
+  const problem = expect.stringContaining('state.cards is no longer a Table') as string;
+  await expect(tabs.outcome(group.propose('Plan'))).rejects.toMatchObject({ code: 'REJECTED', message: problem });
   board((state) => state);
-  expect([JSON.stringify(group.state), warnings.length]).toEqual(['{"cards":{"a":{}},"title":"Plan"}', 1]);
+  expect([JSON.stringify(group.state), warnings]).toEqual(['{"cards":{"a":{}},"title":"Plan"}', []]);
   board(structuredClone);
-  expect([JSON.stringify(group.state), warnings.length]).toEqual(['{"cards":{},"title":"Plan"}', 2]);
+  expect(JSON.stringify(group.state)).toBe('{"cards":{"a":{}}}');
 });
