@@ -15,7 +15,7 @@ test('the inspector shows the role, the log entries and the reason for a commit,
   await expect(inspector).toContainText(/leader, term \d/);
   await expect(inspector).toContainText(version);
   await page.getByRole('button', { name: '+1' }).click();
-  await expect(inspector).toContainText(/2 · \d+ "\+1"/);
+  await expect(inspector).toContainText(/5 · \d+ "\+1"/);
   await expect(inspector).toContainText('A majority stores the entry, and it is from my current term');
   await inspector.evaluate((element) => {
     element.remove();
@@ -35,8 +35,8 @@ test('the inspector shows the state and each command as text, and keeps the keyb
   await expect(state).toContainText('Table(20000)');
   await page.evaluate(() => Promise.all([propose('<img src=x>'), propose('')]));
   await expect(commands).toHaveText([
-    '#3 <i>Ann</i> (you) ""Rejected: Error: A note needs <b>text</b>.',
-    '#2 <i>Ann</i> (you) "<img src=x>"Result: 1~ state.count: 0 → 1~ state.notes.get(0).text: "Note 0" → "<img src=x>"',
+    '#6 <i>Ann</i> (you) ""Rejected: Error: A note needs <b>text</b>.',
+    '#5 <i>Ann</i> (you) "<img src=x>"Result: 1~ state.count: 0 → 1~ state.notes.get(0).text: "Note 0" → "<img src=x>"',
   ]);
   await expect(inspector.locator('img, i')).toHaveCount(0);
 
@@ -52,7 +52,7 @@ test('the inspector shows the state and each command as text, and keeps the keyb
 
   await page.getByLabel('Pause').check();
   await page.evaluate(() => Promise.all(Array.from({ length: 200 }, (_, i) => propose(`Edit ${i}`))));
-  await expect(inspector).toContainText('applied204');
+  await expect(inspector).toContainText('applied207');
   await expect(commands).toHaveCount(3);
   await page.getByLabel('Pause').uncheck();
   await expect(commands).toHaveCount(50);

@@ -21,6 +21,7 @@ const enter: Enter = (page, address) =>
     const machine = flotilla.defineMachine({
       name: 'rows',
       initial: { rows: new flotilla.Table<number, unknown>() },
+      pinned: false,
       apply: (state, command: unknown) => {
         const rows = state.rows.set(state.rows.size, command === 'now' ? Date.now() + Math.random() : command);
         return { state: { rows }, result: rows };
@@ -32,7 +33,7 @@ const enter: Enter = (page, address) =>
       : flotilla.joinGroup({ ...options, invite }));
   }, address);
 
-test('tables travel to and from pages, and `toAgree` explains a reducer that reads the clock', async ({
+test('tables travel to and from pages, and `toAgree` explains an unpinned reducer that reads the clock', async ({
   cluster,
   harness,
 }) => {
