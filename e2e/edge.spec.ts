@@ -57,7 +57,7 @@ test('the edge example serves pages of today and of both releases, and survives 
   /** Opens a group in a page with a build. Each `host` is a separate browser to the library. */
   const enter = async (host: string, build: string, to: object): Promise<Page> => {
     const page = await browserContext.newPage();
-    await page.goto(`${harness.replace('//', `//${host}.`)}${build}.html?{}`);
+    await page.goto(`${harness.replace('//', `//${host}.`)}${build}.html?{"isShared":true}`);
     await page.evaluate(async (given) => {
       // With a token, the browser offers subprotocols.
       const all = { ...options, ...given, ...('server' in given && { token: () => 'of-ann' }) } as Options & {

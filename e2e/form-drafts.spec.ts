@@ -15,7 +15,7 @@ const markup = `<div id="status"></div><form data-reload-safe>
   <input name="photo" type="file"><input name="unlisted"><button>Send</button><button type="reset">Reset</button></form>`;
 
 async function open(page: Page, address: string): Promise<void> {
-  await page.goto(`${address}.html?{}`);
+  await page.goto(`${address}.html?{"isShared":true}`);
   await page.evaluate(async (html) => {
     document.body.innerHTML = html;
     const machine = flotilla.defineMachine({

@@ -50,7 +50,7 @@ for (const [what, name, history] of [
   test(`K22 two tabs keep one history beside a primary tab ${what} @long`, async ({ browserContext, harness }) => {
     async function openTab(pageName: string, hasHistory: boolean): Promise<Page> {
       const page = await browserContext.newPage();
-      await page.goto(`${harness}${pageName}.html?{}`);
+      await page.goto(`${harness}${pageName}.html?${JSON.stringify({ isShared: name !== 'library' })}`);
       await open(page, hasHistory);
       return page;
     }

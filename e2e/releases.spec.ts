@@ -4,11 +4,12 @@ import { decompress, previous } from '../test/released/archives.ts';
 import { restoreDatabases } from '../test/released/recorded-databases.ts';
 import type { Enter } from '../toolkit/playwright/index.ts';
 import { expect, test } from './fixtures.ts';
-import type { Flotilla, Options } from './pages/offer.ts';
+import type { Flotilla, Options, Refusal } from './pages/offer.ts';
 import { type Line, page as signedLines } from './access-control.ts';
 
 declare const flotilla: Flotilla;
 declare const options: Options;
+declare const refusal: Refusal;
 
 /** Which build a page gets when it is loaded. */
 type Build = typeof previous | 'today';
@@ -23,13 +24,47 @@ const pairs = [
   ['today', previous, ' @long'],
 ] as const;
 
+test('C34 C35 a group is sealed once every voter has reloaded, and a page that goes back halts and loses nothing', async ({
+  cluster,
+  lists,
+}) => {
+  let build: Build = previous;
+  const { url, ...listOptions } = lists();
+  const group = await cluster({ members: 2, ...listOptions, url: () => withBuild(url, build) });
+  const [a, b] = group.members;
+  const regionOfA = () => a.evaluate(({ region }) => region);
+  await a.propose('word 1');
+  build = 'today';
+  await a.reload();
+  await a.propose('word 2');
+  await b.propose('word 3');
+  expect(await regionOfA()).toBeNull();
+
+  await b.reload();
+  await b.propose('word 4');
+  await expect.poll(regionOfA).not.toBeNull();
+  await group.untilConverged();
+  await b.page.goto(withBuild(b.page.url(), previous));
+  const outcome = await b.page.evaluate(() =>
+    flotilla
+      .openGroup(options)
+      .then((opened) => opened.propose('refused'))
+      .catch(refusal),
+  );
+  expect(outcome).toBe('UPGRADE_REQUIRED not-done');
+
+  await b.reload();
+  await b.propose('word 5');
+  for (const member of [a, b]) await expect.poll(() => member.state()).toEqual(words(5));
+});
+
 for (const [first, second, long] of pairs) {
   test(`a browser on build ${second} joins one on build ${first}, and both keep writing after swapping builds${long}`, async ({
     cluster,
     lists,
   }) => {
     let build: Build = first;
-    const { url, ...listOptions } = lists();
+    const { url, ...listOptions } = lists({ isShared: true });
     const pageOf = (): string => withBuild(url, build);
     const group = await cluster({ members: 1, ...listOptions, url: pageOf });
     const [a] = group.members;
@@ -56,7 +91,7 @@ for (const [first, second, long] of pairs) {
     lists,
   }) => {
     let build: Build = first;
-    const { url, ...listOptions } = lists({ hasServer: false });
+    const { url, ...listOptions } = lists({ hasServer: false, isShared: true });
     const pageOf = (): string => withBuild(url, build);
     const group = await cluster({ members: 1, isolation: 'none', ...listOptions, url: pageOf });
     const [a] = group.members;
@@ -103,7 +138,7 @@ for (const [first, second, long] of pairs) {
     lists,
   }) => {
     let build: Build = first;
-    const { url } = lists();
+    const { url } = lists({ isShared: true });
     const pageOf = (): string => withBuild(url, build);
     const group = await cluster({ members: 1, machine: signedLines, url: pageOf, enter: enterWithRoles });
     const [owner] = group.members;
@@ -146,7 +181,7 @@ for (const [first, second] of pairs) {
   }) => {
     let build: Build = first;
     // Under `minVoters`, a voter that only closes keeps its vote.
-    const { url, ...listOptions } = lists({ autopilot: { minVoters: 3, stableMs: 100 } });
+    const { url, ...listOptions } = lists({ autopilot: { minVoters: 3, stableMs: 100 }, isShared: true });
     const group = await cluster({ members: 1, ...listOptions, url: () => withBuild(url, build) });
     const [leader] = group.members;
     build = second;
@@ -183,7 +218,7 @@ for (const [first, second] of pairs) {
   }) => {
     let build: Build = first;
     let name = 'kitchen';
-    const { url, ...listOptions } = lists({ autopilot: { minVoters: 3, stableMs: 100 } });
+    const { url, ...listOptions } = lists({ autopilot: { minVoters: 3, stableMs: 100 }, isShared: true });
     const enter = enterRoom(() => name);
     const group = await cluster({ members: 1, ...listOptions, url: () => withBuild(url, build), enter });
     const [leaver] = group.members;

@@ -6,6 +6,7 @@ import type { BrowserContext, Page } from 'playwright/test';
 import type { Group } from '../src/group/group.ts';
 import { defineMachine } from '../src/machine/reducer.ts';
 import { createServer, notNow } from '../src/server/index.ts';
+import { unsealed } from '../test/released/unsealed.ts';
 import { expect, test } from './fixtures.ts';
 import type { Flotilla, Refusal } from './pages/offer.ts';
 
@@ -44,7 +45,8 @@ async function startApplication(context: BrowserContext, site: string, directory
   const http = createHttpServer();
   server.attach(http);
   await once(http.listen(0, '127.0.0.1'), 'listening');
-  const backend = await server.open({ name: 'board', machine: notesBy(defineMachine) });
+  const rules = notesBy(defineMachine);
+  const backend = await server.open({ name: 'board', machine: build === 'library' ? rules : unsealed(rules) });
   // Cookies ignore ports.
   const host = `${new URL(site).hostname}:${(http.address() as AddressInfo).port}`;
   const address = server.address('board').replace(/\/\/[^/]+/, `//${host}`);

@@ -70,6 +70,8 @@ async function enterRoom(page: Page, site: string, name: string, library = 'flot
         initial: 0,
         apply: (count: number, more: number) => ({ state: count + more, result: count + more }),
       });
+      // The previous release joins these rooms, as in `test/released/unsealed.ts`.
+      Object.assign(machine, { sealedOptionsOf: undefined });
       const iceServers = (await (await fetch('/ice-servers')).json()) as Flotilla.IceServers;
       const group = await openRoom({
         machine,
