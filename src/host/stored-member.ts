@@ -149,6 +149,9 @@ export async function newSecondaryReplica(
   const persistent = (await loadFrom(storage)) ?? emptyState([]);
   const own = { ...stored, member: newReplicaId(platform) };
   const { isCopy, staleLog, member } = stored;
+  // This tab replays the same log as the primary tab, so it must reach the same state (C36).
+  if (committed && storage.digestSlot && isCopy !== true)
+    storage.digestSlot.digest = stored.replaced?.digest ?? committed.digest ?? null;
   const staleGeneration =
     !isEmpty && isCopy === true && staleLog?.member === member ? generationOfLog(stored) : undefined;
   return { record: own, isSecondary: true, storage, persistent, staleGeneration, openings: [], refreshDurability };

@@ -74,9 +74,12 @@ export interface MemberStatus extends ReplicaStatus {
   readonly dueError?: RaftError;
   /**
    * Present if the replay of the stored log reached another state at `index` than this member had before it restarted.
-   * The index is 0 for the initial state. `message` names the likely causes, for developers. The member keeps running.
+   * The index is 0 for the initial state. `message` names the likely causes, for developers.
+   *
+   * `isRefused` means that the commands were sealed, so the member has halted with DIVERGED, and keeps its data. The
+   * right rules, another member's state or `group.acceptReplay()` end that. Otherwise the member keeps running.
    */
-  readonly replayDifference?: { readonly index: Index; readonly message: string };
+  readonly replayDifference?: { readonly index: Index; readonly message: string; readonly isRefused: boolean };
   /** The error that stopped this member; null while it is running. */
   readonly stopped: RaftError | null;
 }

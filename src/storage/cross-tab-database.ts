@@ -25,6 +25,8 @@ export interface SharedDatabase extends Database {
 export interface CommittedState {
   readonly state: PersistentState;
   readonly read: SnapshotReader;
+  /** @internal */
+  readonly digest?: WholeLog['digest'];
 }
 
 /** Returns the name of the store that holds a tab's outbox, for use with `Database.storage`. */

@@ -18,6 +18,9 @@ export interface DivergenceListener {
   givenUp(key: string, proceed: () => void): void;
 }
 
+/** Starts the key of a refused replay (C36). The stored digest may still be that of the right state. */
+export const ofReplay = 'replay:';
+
 type Phase =
   | { readonly kind: 'agreeing' }
   | { readonly kind: 'differing'; readonly key: string }
@@ -30,6 +33,11 @@ export class DivergentState {
   /** Identifies the state while it is known to differ, and has not been given up; otherwise null. */
   get key(): string | null {
     return this.#phase.kind === 'differing' ? this.#phase.key : null;
+  }
+
+  /** Whether the member has had a state that differs, and not only a refused replay that does. */
+  get isStateWrong(): boolean {
+    return this.key !== null && !this.key.startsWith(ofReplay);
   }
 
   /** @param key what an earlier instance has found about the stored state, if anything */

@@ -7,11 +7,18 @@
  * until the replay has passed its index, so a member that halts before or at that index retains it for other code.
  *
  * A sole voter writes nothing after it has applied a command, so its digest waits for the next command. To cover its
- * last commands too, it gives the digest a write of its own at a few pauses, and when it leaves.
+ * last commands too, it gives the digest a write of its own at pauses, and when it leaves.
+ *
+ * A replay is **sealed** if all of its commands have run under the seal, so that it must reproduce the state. If it
+ * differs, it is **refused** (C36): the member counts as diverged, and keeps its digest and its snapshot, until another
+ * member's state replaces its own, or the application accepts the replay. Any other difference is only reported.
  */
-import type { Index, PersistentState } from '../../core/types.ts';
-import type { RaftError } from '../../errors.ts';
+import type { Entry, Index, PersistentState } from '../../core/types.ts';
+import { RaftError } from '../../errors.ts';
+import { proposalIn } from '../../machine/command-ids.ts';
+import { dueSession } from '../../machine/due-entries.ts';
 import { previousRequired } from '../../machine/group-version.ts';
+import { isCommand } from '../../machine/log-command.ts';
 import { editHint, type MachineDefinition } from '../../machine/machine.ts';
 import { canonical } from '../../machine/plain-data.ts';
 import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
@@ -29,6 +36,16 @@ const ticksPerDigest = 100;
 const maxBurst = 5;
 /** The pauses, in ticks, that a sole voter's own writes need. They grow, so that steady commands do not use them up. */
 const pausesBeforeWrites = [10, 20, 40, 80];
+/** The pause for every further write in a sealed group, whose rules are checked up to the last digest only. */
+const sealedPauseTicks = 80;
+
+const refusalRemedy =
+  'so the tab has halted, and keeps its data. If the reducer or `initial` was edited, deploy the earlier code again, ' +
+  'and put the edit into a new release, or a new `version` with `previous`. Otherwise `initial` varies between loads, ' +
+  'or the reducer depends on a variable of its module, which `checkMachine` finds. To continue with this code and ' +
+  'keep a copy, call `group.acceptReplay()`';
+const refusalSentence =
+  'This version of the app reads your saved data differently, so it has stopped. Nothing is lost. Tell the people who run this site.';
 
 type AnyDefinition = MachineDefinition<unknown, unknown, unknown>;
 
@@ -36,20 +53,41 @@ export interface ReplayCheckInit {
   readonly definition: AnyDefinition;
   readonly machine: Pick<
     ReplicatedMachine<unknown, unknown, unknown>,
-    'definition' | 'localInstance' | 'time' | 'version'
+    'definition' | 'localInstance' | 'time' | 'version' | 'sealing' | 'comparableForm'
   >;
   readonly persistent: Pick<PersistentState, 'entries'> & { readonly snapshot?: object | null };
   readonly slot: DigestSlot;
+  /** Whether the digest is that of the primary tab, which also reports the differences that halt nobody. */
+  readonly isSecondary?: boolean;
+  /** Returns whether the stored state was found to differ from the group's, so that other rules may be the right ones. */
+  readonly wasDivergent?: () => boolean;
 }
 
-type StateSource = Pick<ReplayCheckInit, 'definition' | 'machine'>;
+/** A replay that has reached another state than the stored digest. */
+interface Mismatch {
+  readonly expected: StoredDigest;
+  readonly digest: number;
+}
+
+interface StateSource {
+  readonly definition: AnyDefinition;
+  readonly machine: Pick<ReplayCheckInit['machine'], 'localInstance' | 'time'>;
+}
 
 export class ReplayCheck {
   readonly #init: ReplayCheckInit;
   /** See `MemberStatus.replayDifference`. */
-  difference: { readonly index: Index; readonly message: string } | undefined;
-  /** Identifies `difference` by its index and both digests. */
+  difference: { readonly index: Index; readonly message: string; readonly isRefused: boolean } | undefined;
+  /** Identifies a `difference` with which the member continues, by its index and both digests. */
   differenceKey: string | undefined;
+  /** DIVERGED while the replay is refused; otherwise null. */
+  refusal: RaftError | null = null;
+  /** The last index of the stored log when the member started. */
+  readonly lastStored: Index;
+  /** A difference before the first command. It is not yet known whether that command is sealed. */
+  #undecided: Mismatch | null = null;
+  /** Whether the state derives from a command or a snapshot from before the seal. */
+  #hasUnsealedPast = false;
   /** The stored digest, until the replay has reached or skipped its index. */
   #expected: StoredDigest | null;
   /** The index at which the replay has reached the stored digest. */
@@ -77,8 +115,9 @@ export class ReplayCheck {
     const { definition, persistent, slot } = init;
     this.#init = init;
     this.#isFromInitial = !persistent.snapshot;
+    this.lastStored = persistent.entries.at(-1)?.index ?? 0;
     // Until the first command, nothing depends on `initial`.
-    const hasHistory = !this.#isFromInitial || persistent.entries.some(({ kind }) => kind === 'command');
+    const hasHistory = !this.#isFromInitial || persistent.entries.some(runsRules);
     this.#expected = hasHistory ? slot.digest : null;
     // The group may start with the `initial` of another release that has this number (C22).
     if (hasHistory || !isReducer(definition) || definition.fingerprint !== undefined) return;
@@ -95,20 +134,52 @@ export class ReplayCheck {
     return this.#init.definition.onEdit !== undefined;
   }
 
-  /** Records that the command entry at `index` was applied. Returns the reason to halt, or null. */
+  get isSecondary(): boolean {
+    return this.#init.isSecondary === true;
+  }
+
+  /** Whether the replay is sealed, or will be if the group's first command is. */
+  get #mayBeRefused(): boolean {
+    return !this.#hasUnsealedPast && !this.#isDevelopment && isReducer(this.#init.definition);
+  }
+
+  /** Whether the state may be wrong, so that a snapshot of it must not replace the stored commands. */
+  get forbidsSnapshot(): boolean {
+    const isUnchecked = this.#expected !== null && this.#expected.index <= this.lastStored;
+    return this.refusal !== null || (isUnchecked && this.#init.machine.sealing.seal !== null);
+  }
+
+  /** Whether the group is sealed, but only a snapshot makes the next replay a sealed one. */
+  get needsSnapshot(): boolean {
+    const isChecked = !this.#isDevelopment && !this.isSecondary;
+    return isChecked && this.#hasUnsealedPast && this.#init.machine.sealing.seal !== null;
+  }
+
+  /**
+   * Records that the command entry at `index` was applied, which may set `refusal`. Returns UPGRADE_REQUIRED if the
+   * member must halt until its code has an earlier version, or null.
+   */
   applied(index: Index): RaftError | null {
-    const { version, localInstance } = this.#init.machine;
+    const { version, localInstance, comparableForm } = this.#init.machine;
     if (version === null) return null;
+    this.#hasUnsealedPast ||= this.#isUnsealed;
+    if (this.#undecided !== null) this.#differs(this.#undecided);
     this.#unhashed = index;
     this.#ticksSinceCommand = 0;
     this.#isUnsaved = false;
-    if (this.#isFromInitial && localInstance.form > version)
-      this.#missing ??= { version, substitute: localInstance.form };
+    const isUnmigrated = this.#isFromInitial || (this.#mayBeRefused && comparableForm === version);
+    if (isUnmigrated && localInstance.form > version) this.#missing ??= { version, substitute: localInstance.form };
     const expected = this.#expected;
     if (expected === null || index < expected.index) return null;
     this.#expected = null;
     const work = this.#counterpartOf(expected, index);
     return work && this.#compare(expected, work);
+  }
+
+  /** Whether the group has had a command, but no seal. */
+  get #isUnsealed(): boolean {
+    const { seal, unused } = this.#init.machine.sealing;
+    return seal === null && unused !== 'new';
   }
 
   /** Starts the digest that must equal `expected`. Returns null if this replay has no comparable state. */
@@ -128,32 +199,42 @@ export class ReplayCheck {
   #compare(expected: StoredDigest, work: DigestWork): RaftError | null {
     const { index } = expected;
     const missing = this.#missing;
-    if (missing !== null && missing.substitute !== expected.substitute && !this.#isDevelopment) {
+    if (this.isSecondary && !this.#mayBeRefused) return null;
+    if (missing !== null && missing.substitute !== expected.substitute && !this.#isDevelopment && !this.isSecondary) {
       // The next entry must not be applied before the result is known.
       if (work.advance(Infinity) === expected.digest) {
         this.#confirmed = index;
         return null;
       }
-      const why = `the replay from this code's \`initial\` reaches another state than this tab had ${placeOf(index)}`;
+      const why = `its replay reaches another state than this tab had ${placeOf(index)}`;
       return previousRequired(missing.version, why);
     }
     const done = (digest: number): void => {
-      if (digest === expected.digest) {
-        this.#confirmed = index;
-      } else {
-        this.difference = { index, message: this.#describe(index) };
-        this.differenceKey = `${index}:${expected.digest}:${digest}`;
-      }
+      if (digest === expected.digest) this.#confirmed = index;
+      else this.#differs({ expected, digest });
       if (this.#confirmed === this.#unhashed) this.#unhashed = null;
     };
     this.#hashing = { work, done };
-    this.#advance(stepsAtOnce);
+    // The application must not see a state that is about to be refused, or write on top of it.
+    this.#advance(this.#mayBeRefused ? Infinity : stepsAtOnce);
     return null;
   }
 
-  #describe(index: Index): string {
+  #differs(mismatch: Mismatch): void {
+    const { expected, digest } = mismatch;
+    const { index } = expected;
+    const isRefused = this.#mayBeRefused && this.#init.wasDivergent?.() !== true;
+    this.#undecided = isRefused && this.#init.machine.sealing.seal === null ? mismatch : null;
+    if (this.#undecided !== null || (this.isSecondary && !isRefused)) return;
     const { name } = this.#init.definition;
     const problem = `the replay of the machine ${name} reached another state than this tab had ${placeOf(index)}`;
+    const message = isRefused ? `${problem}, ${refusalRemedy}${editHint}` : this.#describe(problem);
+    this.difference = { index, message, isRefused };
+    if (isRefused) this.refusal = new RaftError('DIVERGED', message, { userMessage: refusalSentence });
+    else this.differenceKey = `${index}:${expected.digest}:${digest}`;
+  }
+
+  #describe(problem: string): string {
     const impurity =
       'depends on the locale or the time zone (set `utc: true`), a random comparator, a variable of its module, ' +
       '`Date.now()` or `Math.random()`. `checkMachine` finds these';
@@ -165,12 +246,16 @@ export class ReplayCheck {
   }
 
   /**
-   * Records that a snapshot has replaced the state.
+   * Records that a snapshot has replaced the state, or that the member continues with its own. Both end a refusal.
    * @param lastCommand the index of the last command that the snapshot may include
    * @param isStored whether it is the snapshot from which this member starts
    */
   restored(lastCommand: Index, isStored: boolean): void {
     this.#isFromInitial = false;
+    this.#hasUnsealedPast = this.#isUnsealed;
+    this.#undecided = null;
+    if (this.refusal !== null) this.difference = undefined;
+    this.refusal = null;
     this.#missing = null;
     this.#hashing = null;
     this.#unhashed = null;
@@ -202,7 +287,8 @@ export class ReplayCheck {
 
   /** Returns whether a sole voter should write the digest now, and if so, counts that write. */
   takeWrite(isLeaving: boolean): boolean {
-    const isDue = isLeaving || this.#ticksSinceCommand >= (pausesBeforeWrites[this.#ownWrites] ?? Infinity);
+    const laterPause = this.#init.machine.sealing.seal === null ? Infinity : sealedPauseTicks;
+    const isDue = isLeaving || this.#ticksSinceCommand >= (pausesBeforeWrites[this.#ownWrites] ?? laterPause);
     if (!this.#isUnsaved || !isDue) return false;
     this.#isUnsaved = false;
     this.#ownWrites++;
@@ -212,7 +298,8 @@ export class ReplayCheck {
   #record(): void {
     const { machine, slot } = this.#init;
     const index = this.#unhashed;
-    if (index === null || this.#expected !== null || this.#hashing !== null) return;
+    const isComparing = this.#expected !== null || this.#undecided !== null;
+    if (index === null || isComparing || this.#hashing !== null || this.isSecondary) return;
     this.#unhashed = null;
     this.#tokens--;
     const subject = { index, time: machine.time ?? 0, form: this.#form, substitute: this.#missing?.substitute ?? 0 };
@@ -248,6 +335,12 @@ export function digestOfState(source: StateSource, index: Index): StoredDigest |
 /** Returns the version that defines the digest. A byte machine's `digest` may change with each version of its code. */
 function formOf({ definition, machine }: StateSource): number {
   return isReducer(definition) ? machine.localInstance.form : definition.version;
+}
+
+/** Returns whether an entry may run the reducer, unlike an upgrade, a seal or a change of the permissions. */
+function runsRules(entry: Entry): boolean {
+  const proposal = proposalIn(entry);
+  return proposal !== null && (isCommand(proposal.payload) || proposal.session === dueSession);
 }
 
 const isReducer = (definition: AnyDefinition): boolean => 'apply' in definition;

@@ -83,13 +83,13 @@ export class VirtualDatabase extends MemoryDatabase {
   }
 
   override committed(store: GroupId): Promise<CommittedState | null> {
-    const { state, snapshots } = this.#diskOf(store);
+    const { state, snapshots, digest } = this.#diskOf(store);
     if (state === null) return Promise.resolve(null);
     const { snapshot = null } = state;
     const bytes = (snapshot && snapshots.read(snapshot, 0, snapshot.bytes)) ?? new Uint8Array(0);
     const read = (offset: number, length: number): Promise<Uint8Array> =>
       Promise.resolve(bytes.slice(offset, offset + length));
-    return Promise.resolve({ state: committedPart(state), read });
+    return Promise.resolve({ state: committedPart(state), read, digest });
   }
 
   override waiting(group: GroupId, store: GroupId): Promise<number> {
