@@ -74,6 +74,7 @@ const uses: Record<Exclude<keyof Counter, InternalMember>, (group: Counter) => u
   split: (group) => group.split,
   yieldToSurvivor: (group) => group.yieldToSurvivor(),
   dismissSplit: (group) => group.dismissSplit(),
+  acceptReplay: (group) => group.acceptReplay(),
   size: (group) => group.size(),
   listCopies: (group) => group.listCopies(),
   history: async ({ history }) => Promise.all((await history.list()).map((entry) => history.read(entry))),

@@ -136,6 +136,13 @@ export class Replacements implements GroupFeature {
     this.#notify();
   }
 
+  /** Records that a refused replay replaces the stored state (C36). The user has chosen that, and needs no notice. */
+  replayAccepted(replica: AnyReplica, key: string): Promise<void> {
+    const lastReplayDifference = { key, at: this.#createdAt.get(replica) ?? this.#now };
+    this.#dismissed.add(idOf(lastReplayDifference));
+    return this.#save({ lastReplayDifference });
+  }
+
   onSwitch(): void {
     this.onMemberChanged();
     const before = this.#shown;

@@ -36,6 +36,7 @@ export function ofGroup(group: List): Subject[] {
         describe: { right: [] },
         diagnose: { right: [{ signal }], isAsync: true },
         dismissSplit: { right: [] },
+        acceptReplay: { right: [], isAsync: true },
         listCopies: { right: [], isAsync: true },
         log: { right: [3] },
         digest: { right: [] },

@@ -150,28 +150,50 @@ export async function replaceClonedMember(
     const { lost } = retention;
     const isLateDigest = durability === 'memory' || digestSlot === undefined;
     const digest = isLateDigest ? retention.digestState?.() : digestSlot.digest;
-    const group = newGroupId(random);
-    const member = newMemberId(database.host, random);
-    const { machine, name, account } = record;
-    const access = newAccess(random);
-    // The retained group is private: it has a new secret and no signaling server.
-    const kept: GroupRecord = {
-      group,
-      member,
-      access,
-      machine,
-      signaling: null,
-      origin: { group: record.group, serverKey: serverKeyOf(record.signaling) },
-      replaced: { ...(account !== undefined && { account }), ...(digest && { digest, isLateDigest }) },
-      ...(lost && { lost }),
-      ...(name !== undefined && { name }),
-      ...(record.keys && { generation: copiedFrom(record.group, generationOfLog(record)) }),
-    };
-    await storeNewMember(database, kept, withAllCommitted(state, bootstrapConfiguration([member])), read);
+    const group = await storeCopy(database, record, random, { state, read, lost, digest, isLateDigest });
     await retention.stored(group);
   };
   const { generation = [] } = record;
   await replace(database, record, random, () => Promise.resolve({ state: emptyState([]), generation }), preserve);
+}
+
+/** What a copy holds. */
+interface CopyContent extends Pick<CommittedState, 'state' | 'read'> {
+  readonly lost: LostEntries | undefined;
+  readonly digest: StoredDigest | null | undefined;
+  /** See `ReplacedMember.isLateDigest`. */
+  readonly isLateDigest: boolean;
+}
+
+/**
+ * Stores a log of the group in `record` as a separate group, which is private: it has a new secret and no signaling
+ * server. Resolves with its id.
+ * @throws RaftError STORAGE_FAILED, QUOTA_EXCEEDED; no copy is stored then
+ */
+export async function storeCopy(
+  database: Database,
+  record: GroupRecord,
+  random: RandomBytes,
+  { state, read, lost, digest, isLateDigest }: CopyContent,
+): Promise<GroupId> {
+  const group = newGroupId(random);
+  const member = newMemberId(database.host, random);
+  const { machine, name, account } = record;
+  const access = newAccess(random);
+  const kept: GroupRecord = {
+    group,
+    member,
+    access,
+    machine,
+    signaling: null,
+    origin: { group: record.group, serverKey: serverKeyOf(record.signaling) },
+    replaced: { ...(account !== undefined && { account }), ...(digest && { digest, isLateDigest }) },
+    ...(lost && { lost }),
+    ...(name !== undefined && { name }),
+    ...(record.keys && { generation: copiedFrom(record.group, generationOfLog(record)) }),
+  };
+  await storeNewMember(database, kept, withAllCommitted(state, bootstrapConfiguration([member])), read);
+  return group;
 }
 
 /**

@@ -35,6 +35,7 @@ test('C32 the next page with a history protects the state that a page without on
   const { cluster, disk, a, edit } = await openTabs([today, withoutOption], { members: 1, tabs: 1 });
   await edit(a, 'tuesday', 'friday');
   await a.reload({ machine: elsewhere });
+  await cluster.wait(a.group.acceptReplay());
   await cluster.advance(3000);
   await a.reload({ machine: elsewhere });
   expect(a.group.status().member.replayDifference).toBeUndefined();
