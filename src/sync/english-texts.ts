@@ -103,6 +103,32 @@ function englishTexts(noun: string): AllTexts {
         : `This ${noun} is separate from the shared one, so the others do not get your changes`,
     replaced: `This ${noun} looked different here than for the others, and now shows their version: check that your changes are still there, and tell the people who run this site`,
     replayDiffers: `This ${noun} differs from what was saved here before: check it, and tell the people who run this site`,
+    replayRefused: `This version of the app reads your saved ${noun} differently, so it has stopped. Nothing is lost. Tell the people who run this site: they may be able to fix it.`,
+    exportData: [
+      'Download a backup',
+      `The file has everything that this browser has saved of this ${noun}. The people who run this site can restore it.`,
+      `Anybody who has the file can read the ${noun}, and may be able to change it. Keep it as safe as a password.`,
+      'Download',
+    ],
+    exportFileName: `${noun} backup`,
+    copyReplay: [
+      `Copy to a new ${noun}`,
+      `The new ${noun} has your data as this version of the app reads it, so some of it may be missing or different. It has a new link to share.`,
+      `This ${noun} stays as it is.`,
+      'Copy',
+    ],
+    startNew: [
+      `Start a new ${noun}`,
+      `An empty ${noun} opens in a new tab, with a new link to share. This one stays as it is, so keep its link.`,
+      'Start',
+    ],
+    acceptReplay: [
+      'Continue anyway',
+      `If you can, wait until the people who run this site have fixed the app: your ${noun} then opens as you saved it.`,
+      'If you continue, some of your saved changes may be missing or different, also for the others. Check them afterwards.',
+      'This browser keeps a copy of what it had saved.',
+      'Continue, and keep a copy',
+    ],
     askOwner: `if this lasts, ask an owner of this ${noun} for help`,
     size: (percent) =>
       `This ${noun} is ${percent > 100 ? 'full' : `${percent}% full`}. Delete something, or start a new ${noun}. The server does not save a full ${noun}.`,

@@ -76,14 +76,16 @@ export interface Reloads {
   findBuild(address: string): Promise<string | false>;
 }
 
-/** How a user takes a link out of a page. */
+/** How a user takes a link or a file out of a page. */
 export interface LinkOutlets {
   /** Returns the page's address with a link's fragment. */
   addressOf(link: string): string;
   copy(address: string): Promise<void>;
   /** Resolves with false if the user cancels. Absent without the Web Share API. */
   readonly share?: (address: string) => Promise<boolean>;
-  download(name: string, text: string): void;
+  download(name: string, content: string | Blob): void;
+  /** Returns what opens this page without its invite in a new tab; null unless its address has that of `group`. */
+  newGroup(group: GroupId): (() => void) | null;
 }
 
 export interface SyncEnvironment {

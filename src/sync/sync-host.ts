@@ -1,6 +1,7 @@
 /** Gives a tracker what the public `Group` lacks, from the host that has opened the group. */
 import { failureSourceOf } from '../host/failure-source.ts';
 import type { LocalGroup } from '../host/local-group.ts';
+import { exportCustom } from '../storage/custom-inspection.ts';
 import { keptTableOf } from '../storage/kept-table-of.ts';
 import { rootOf } from '../transport/signaling/access-token.ts';
 import type { SomeGroup, SyncHost } from './context.ts';
@@ -24,6 +25,12 @@ function mayRecover({ group, record, replicas }: LocalGroup): boolean {
 async function markTracked({ platform: { database }, record }: LocalGroup): Promise<void> {
   if (database.kept === undefined || record.keepsFailures === true) return;
   await database.updateGroup(record.group, { keepsFailures: true });
+}
+
+async function exportStore({ platform: { database }, record }: LocalGroup): Promise<Blob> {
+  const pieces: BlobPart[] = [];
+  for await (const piece of exportCustom(database, record.group)) pieces.push(piece as Uint8Array<ArrayBuffer>);
+  return new Blob(pieces, { type: 'application/octet-stream' });
 }
 
 export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHost {
@@ -59,6 +66,7 @@ export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHo
     readCopy: (id) => readCopy(local, id),
     decidedOffers: (id) => decidedOffers(local, id),
     saveDecidedOffers: (id, decided) => database.updateGroup(id, { decided }),
+    exportStore: () => exportStore(local),
     forgetCopy: (id) => forgetCopy(local, id),
   };
 }

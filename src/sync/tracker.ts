@@ -21,7 +21,7 @@ import type { UnsavedCounts } from './texts.ts';
 import type { Draft, SubmitOptions, Submitted, SyncNotice, SyncStatus, SyncTracker } from './types.ts';
 import { createUpdates } from './updates.ts';
 import { Upgrading } from './upgrading.ts';
-import { outdatedPeerNotices, problemsOf, remarksOf, waysOut } from './ways-out.ts';
+import { outdatedPeerNotices, problemsOf, remarksOf, waysOut, waysOutOfReplay } from './ways-out.ts';
 
 const missingOutboxWarning =
   'trackSync cannot keep pending changes across a reload, because the group has no outbox: open it with `outbox: true`, or with `outbox: false` to accept that';
@@ -182,9 +182,21 @@ class Tracker implements StatusSource {
   /** An outdated page still accepts changes, so it shows that they wait. */
   #blockedBy(error: RaftError): SyncStatus {
     const status = this.#updates.blockedBy(error);
+    const { halted, replayDifference } = this.#context.group.status().member;
+    if (error === halted && replayDifference?.isRefused === true) return this.#withWaysOutOfReplay(status);
     if (error.code !== 'UPGRADE_REQUIRED') return status;
     const waiting = this.#changes.notices().filter(({ kind, list }) => (list?.kind ?? kind) === 'waiting');
     return { ...status, notices: [...status.notices, ...waiting] };
+  }
+
+  /** The reload stays the first step, because the site may have the right rules by now. */
+  #withWaysOutOfReplay(status: SyncStatus): SyncStatus {
+    const context = this.#context;
+    const withWaysOut = (notice: SyncNotice): SyncNotice =>
+      notice.id === 'status'
+        ? { ...notice, text: context.texts.replayRefused, actions: [...notice.actions, ...waysOutOfReplay(context)] }
+        : notice;
+    return { ...status, notices: status.notices.map(withWaysOut) };
   }
 
   #summary(): { readonly state: SyncStatus['state']; readonly text: string } {

@@ -94,6 +94,31 @@ async function dismiss(context: SyncContext): Promise<void> {
   if (host.replacements.hasUndismissed) await host.replacements.dismiss();
 }
 
+/** Returns the steps that a user can take while the page's rules do not reproduce the stored state (C36). */
+export function waysOutOfReplay(context: SyncContext): NoticeAction[] {
+  const { group, host, texts, environment } = context;
+  const { outlets } = environment;
+  const actions: NoticeAction[] = [];
+  if (outlets !== undefined) {
+    const download = async (): Promise<void> =>
+      outlets.download(`${texts.exportFileName}.flotilla`, await host.exportStore());
+    actions.push(context.action(texts.exportData, download));
+  }
+  const startNew = outlets?.newGroup(group.id);
+  if (context.options.copy) actions.push(context.action(texts.copyReplay, () => copyState(context)));
+  else if (startNew) actions.push(context.action(texts.startNew, startNew));
+  const accept = async (): Promise<void> => {
+    await group.acceptReplay();
+    // Each tracker lists the copies again, and so does this one when it sees the group running.
+    environment.broadcast(group.id);
+  };
+  return [...actions, context.action(texts.acceptReplay, accept, 'danger')];
+}
+
+async function copyState(context: SyncContext): Promise<void> {
+  await context.options.copy?.(context.state());
+}
+
 export function waysOut(context: SyncContext, updates: Updates): NoticeAction[] {
   const { group, host, texts } = context;
   const actions: NoticeAction[] = [];
@@ -111,9 +136,7 @@ export function waysOut(context: SyncContext, updates: Updates): NoticeAction[] 
     actions.push(context.action(question, () => group.recover({ acceptDataLoss: true }).then(reopen), 'danger'));
   }
   if (context.options.copy) {
-    const copy = async (): Promise<void> => {
-      await context.options.copy?.(context.state());
-    };
+    const copy = (): Promise<void> => copyState(context);
     if (group.serverLoss === 'deleted') actions.push(context.action(texts.copy, copy, 'primary'));
     else if (dependsOnAbsentOwner(context)) actions.push(context.action(texts.copyWithoutOwner, copy));
   }

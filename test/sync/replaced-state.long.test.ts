@@ -9,6 +9,7 @@ import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import { SnapshotCopier } from '../../src/member/snapshots/snapshot-copier.ts';
 import { TestBrowser } from '../host/browser.ts';
 import { type list, type List, signalingUrl, Tabs } from '../host/tabs.ts';
+import { unsealed } from '../released/unsealed.ts';
 import { collectWarnings } from '../warnings.ts';
 import { TrackedView } from './tracked-view.ts';
 import { VirtualPages } from './virtual-page.ts';
@@ -25,6 +26,8 @@ const closedOn = (days: readonly string[]): Rules =>
 
 const berlin = closedOn(['friday']);
 const losAngeles = closedOn([]);
+/** In a sealed group, a page halts at a replay that differs. */
+const open = { berlin: unsealed(closedOn(['friday'])), losAngeles: unsealed(closedOn([])) };
 const replaced = 'looked different here';
 const replayed = 'differs from what was saved';
 const saved = 'All changes are saved';
@@ -44,10 +47,10 @@ class Club {
     this.browser.database.durability = 'strict';
   }
 
-  static async start(options: OpeningOptions<unknown> = { autopilot: false }): Promise<Club> {
+  static async start(options: OpeningOptions<unknown> = { autopilot: false }, rules: Rules = berlin): Promise<Club> {
     const tabs = new Tabs();
     tabs.durability = 'strict';
-    const club = new Club(tabs, await tabs.opened(tabs.open(0).create(berlin, signalingUrl, options)));
+    const club = new Club(tabs, await tabs.opened(tabs.open(0).create(rules, signalingUrl, options)));
     await club.book('tuesday');
     return club;
   }
@@ -236,10 +239,10 @@ describe('C32 a state that gives way to the group’s', () => {
   });
 
   test('is reported again the next time, although a tab that has missed it dismisses the first', async () => {
-    const club = await Club.start();
-    const view = club.track(await club.open(berlin));
+    const club = await Club.start(undefined, open.berlin);
+    const view = club.track(await club.open(open.berlin));
     await club.book('friday');
-    const second = await club.open();
+    const second = await club.open(open.losAngeles);
     club.track(second);
     await view.shows(replaced);
     club.pages.losesBroadcasts = true;
@@ -256,10 +259,10 @@ describe('C19 a replay that differs', () => {
   test('is reported across reloads until it is dismissed, and again each time that it recurs', async () => {
     const club = await Club.start();
     const host = club.browser.open(0);
-    let bo = await club.tabs.opened(host.create(berlin, null));
+    let bo = await club.tabs.opened(host.create(open.berlin, null));
     club.ann = bo;
     await club.book('friday');
-    for (const rules of [losAngeles, berlin, losAngeles]) {
+    for (const rules of [open.losAngeles, open.berlin, open.losAngeles]) {
       bo = await club.reload(await club.reload(bo, rules), rules);
       expect(bo.status().member.replayDifference).toBeUndefined();
       const view = club.track(bo);
@@ -271,15 +274,15 @@ describe('C19 a replay that differs', () => {
   });
 
   test('stays dismissed if the next page load finds the same difference', async () => {
-    const club = await Club.start();
-    const before = await club.open(berlin);
+    const club = await Club.start(undefined, open.berlin);
+    const before = await club.open(open.berlin);
     await club.book('friday');
     club.ann.close();
-    const first = await club.reload(before);
+    const first = await club.reload(before, open.losAngeles);
     const view = club.track(first);
     await view.shows(replayed);
     await view.press('Dismiss');
-    const second = await club.reload(first);
+    const second = await club.reload(first, open.losAngeles);
     expect(second.status().member.replayDifference).toBeDefined();
     expect(await club.lineOf(second)).not.toContain(replayed);
   });
@@ -309,6 +312,52 @@ describe('C19 a replay that differs', () => {
     const bo = await club.open(edited);
     expect(bo.status().member.replayDifference).toBeDefined();
     expect(await club.lineOf(await club.reload(bo, edited))).toBe(saved);
+  });
+});
+
+describe('C36 a refused replay', () => {
+  const refused = 'reads your saved list differently';
+
+  /** Bo's browser is alone in its group, and has two tabs with other rules than it has saved with. */
+  async function haltedTabs() {
+    const club = await Club.start();
+    club.ann = await club.tabs.opened(club.browser.open(0).create(losAngeles, null));
+    await club.book('tuesday');
+    await club.book('friday');
+    const first = await club.reload(club.ann, berlin);
+    return { club, first, second: await club.open(berlin) };
+  }
+
+  test.each(['first', 'second'] as const)('halts all tabs, and ends when the %s continues', async (chooser) => {
+    const { club, ...tabs } = await haltedTabs();
+    const views = { first: club.track(tabs.first), second: club.track(tabs.second) };
+    await club.tabs.pass(60_000);
+    for (const view of Object.values(views)) {
+      expect([view.state, view.buttons]).toEqual(['blocked', ['Reload', 'Continue anyway']]);
+      expect(view.text).toContain(refused);
+    }
+    expect(await views[chooser].press('Continue anyway')).toBeUndefined();
+    for (const view of Object.values(views)) await view.shows('earlier copy of this list now reads differently');
+    await club.tabs.outcome(tabs.second.propose('monday'));
+    await club.tabs.outcome(tabs.first.barrier());
+    expect([tabs.first.state, tabs.second.state]).toEqual(Array(2).fill(['tuesday', 'monday']));
+  });
+
+  test('leaves a copy that the right rules open whole', async () => {
+    const { club, first, second } = await haltedTabs();
+    await club.tabs.outcome(first.acceptReplay());
+    const [copy] = await club.tabs.outcome(second.listCopies());
+    const record = (await club.browser.database.group(copy?.id ?? first.id)) ?? expect.fail();
+    const opened = await club.tabs.outcome(club.browser.open(9).open(losAngeles, record));
+    expect([opened.id === first.id, haltOf(opened), opened.state]).toEqual([false, undefined, ['tuesday', 'friday']]);
+  });
+
+  test('offers a new group with the state of these rules, and stays halted', async () => {
+    const { club, first } = await haltedTabs();
+    const copy = vi.fn<(state: unknown) => void>();
+    const view = new TrackedView(club.tabs, first, { copy }, club.pages);
+    await view.press('Copy to a new list');
+    expect([copy.mock.calls, view.state]).toEqual([[[['tuesday']]], 'blocked']);
   });
 });
 

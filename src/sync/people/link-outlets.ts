@@ -1,5 +1,5 @@
 /** The ways in which a link leaves a page. Each needs a fresh user gesture, so none awaits anything before it. */
-import { inviteLink } from '../../identity/invite-link.ts';
+import { inviteField, inviteLink, withoutInvite } from '../../identity/invite-link.ts';
 import type { Clock } from '../../clock.ts';
 import type { LinkOutlets } from '../environment.ts';
 
@@ -18,12 +18,19 @@ export function pageOutlets(clock: Clock): LinkOutlets {
     addressOf: (link) => inviteLink(link),
     copy: (address) => navigator.clipboard.writeText(address),
     ...(typeof navigator !== 'undefined' && 'share' in navigator && { share }),
-    download(name, text) {
+    download(name, content) {
       // A `data:` address would put the secret into the browser's list of downloads.
-      const href = URL.createObjectURL(new Blob([text], { type: 'text/plain;charset=utf-8' }));
+      const href = URL.createObjectURL(
+        typeof content === 'string' ? new Blob([content], { type: 'text/plain;charset=utf-8' }) : content,
+      );
       Object.assign(document.createElement('a'), { href, download: name }).click();
       // Safari reads the file only after it has asked its user.
       clock.after(60_000, () => URL.revokeObjectURL(href));
+    },
+    newGroup(group) {
+      if (inviteField(location.hash)?.includes(group) !== true) return null;
+      // In this tab, the address of the old group would be gone, and a router's fragment would load no page.
+      return () => void open(withoutInvite(location.href), '_blank', 'noopener');
     },
   };
 }
