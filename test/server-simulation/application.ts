@@ -6,6 +6,7 @@ import type { ApplyContext, Due, MachineDefinition } from '../../src/machine/mac
 import { decodeBounded, encodeBounded } from '../../src/machine/plain-data.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { userPrefix } from './model/accounts.ts';
+import { checkReading, type Reading, takeReading } from './model/readings.ts';
 import { type ListDatabase, PersistentList } from './persistent-list.ts';
 import type { GroupPlan } from './plan.ts';
 import type { Report } from './report.ts';
@@ -27,7 +28,7 @@ type Command = ({ readonly add: number; readonly file: string } | { readonly id:
 export type State = (
   | { readonly added: readonly number[]; readonly files: string }
   | { readonly ids: readonly number[]; readonly blobs: string }
-) & { readonly timers?: readonly Timer[] };
+) & { readonly timers?: readonly Timer[]; readonly reading?: Reading };
 
 /** A persistent machine takes its commands as bytes. */
 export type Proposal = Command | Uint8Array;
@@ -150,9 +151,20 @@ function reducerOf(plan: GroupPlan, build: Build, report: Report): Machine {
           },
         })
       : defineMachine<State, Command, number>({ ...options, version });
+  // Without any option, the clock, the dice and the local time are safe only under the seal.
+  const withReadings = (version: Version, options: ReducerOptions): Machine =>
+    guard(version, {
+      ...options,
+      apply(state, command, context) {
+        const applied = options.apply(state, command, context);
+        const reading = takeReading(context);
+        checkReading(report, `write ${idOf(command)} to ${plan.name}`, context, reading, state.reading);
+        return { ...applied, state: { ...applied.state, reading } };
+      },
+    });
   const define = (version: Version, options: ReducerOptions): Machine => {
-    if (!hasDue(plan, version)) return guard(version, options);
-    return guard(version, {
+    if (!hasDue(plan, version)) return withReadings(version, options);
+    return withReadings(version, {
       ...options,
       due: (state) => dueIn(state, version),
       apply(state, command, context) {

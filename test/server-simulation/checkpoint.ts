@@ -3,6 +3,7 @@ import { RaftError } from '../../src/errors.ts';
 import { idsIn } from './application.ts';
 import { readInBackend, writeInBackend } from './backend-requests.ts';
 import type { Browser } from './browser.ts';
+import { importCopy } from './imported-copy.ts';
 import type { Write } from './model/ledger.ts';
 import type { Link } from './model/rights.ts';
 import type { Page } from './page.ts';
@@ -354,6 +355,7 @@ export async function checkpoint(stage: Stage, isFinal: boolean): Promise<void> 
     report.fail('no-silent-failure', `every group works, but the server reports ${server.describe()}`);
   }
   if (!isFinal) return;
+  for (const site of sites) await importCopy(stage, site);
   report.tell('--- all browsers close');
   await Promise.all(sites.map((site) => alone(site, healed)));
 }

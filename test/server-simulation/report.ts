@@ -1,7 +1,15 @@
 /** What a run records: its story, how often each thing happened, and the first violation. */
 
-/** The six invariants, and `crash` for an error that nothing handled. */
-export type Invariant = 'durability' | 'rights' | 'one-name' | 'liveness' | 'no-silent-failure' | 'versions' | 'crash';
+/** The six invariants, `one-outcome` for the seal, and `crash` for an error that nothing handled. */
+export type Invariant =
+  | 'durability'
+  | 'rights'
+  | 'one-name'
+  | 'liveness'
+  | 'no-silent-failure'
+  | 'versions'
+  | 'one-outcome'
+  | 'crash';
 
 export interface Violation {
   readonly invariant: Invariant;

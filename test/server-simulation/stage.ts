@@ -4,6 +4,7 @@ import type { Build } from './application.ts';
 import { Browser } from './browser.ts';
 import { EarlyCommitMix } from './early-commit-mix.ts';
 import { focuses, type FocusName, focusOf, withFocus } from './focus.ts';
+import { drawRegion } from './model/readings.ts';
 import type { Link } from './model/rights.ts';
 import { Page, type PageContext } from './page.ts';
 import {
@@ -73,6 +74,7 @@ export class Stage implements PageContext {
   /** How `authorize` fails at the moment; null while it works. */
   authorizeOutage: 'not now' | 'timeout' | null = null;
   readonly outageDice: Dice;
+  readonly regionDice: Dice;
   readonly earlyCommits: EarlyCommitMix;
   #browsersMade = 0;
   readonly #webRtc: SimWebRtc;
@@ -80,6 +82,7 @@ export class Stage implements PageContext {
   constructor(seed: number) {
     this.dice = new Dice(seed, 1);
     this.outageDice = new Dice(seed, 30);
+    this.regionDice = new Dice(seed, 60);
     this.earlyCommits = new EarlyCommitMix(seed, this.report);
     this.focus = focusOf(seed);
     this.plan = withPossibleCreators(planOf(seed, drawPlan(this.dice), this.focus));
@@ -97,6 +100,7 @@ export class Stage implements PageContext {
     const hasWebRtc = dice.chance(plan.webRtcShare) || needsWebRtc;
     const browser = new Browser(name, await makeIdentity(), this.server, this.#webRtc, hasWebRtc);
     browser.computer.latencyMs = dice.duration(2, 60);
+    browser.region = drawRegion(this.regionDice);
     if (plan.hasMixedTiming === true) browser.timing = drawTiming(dice);
     browsers.push(browser);
     this.report.tell(`${name} has a latency of ${browser.computer.latencyMs} ms${hasWebRtc ? '' : ', and no WebRTC'}`);
