@@ -41,6 +41,7 @@ const withEarlyCommits = ['page with earlyCommit', 'page without earlyCommit', '
 const withEarlyCommitsOnServer = [...withEarlyCommits, 'early result of a learner'];
 
 const inEveryBatch = [
+  'copy imported',
   ...withEarlyCommitsOnServer,
   ...steps.map(({ name }) => name),
   'newcomer served by the server alone',
@@ -187,6 +188,10 @@ const inEveryPersonalLinkBatch = [
   'recovery from a removed user',
   'recovery from a released member',
   'released leader',
+  'unsealed command',
+  'group sealed after unsealed commands',
+  'released page halted',
+  'seal rolled back',
   'group recovered',
 ];
 

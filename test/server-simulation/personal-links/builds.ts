@@ -3,35 +3,44 @@ import { joinByInvite } from '../../../src/host/public-api.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { currentLibrary, type Library } from '../browser.ts';
+import { checkReading, type Reading, takeReading } from '../model/readings.ts';
+import type { Report } from '../report.ts';
 
 /** A command, and the id of the user to whom the group has attributed it. */
 export interface Note {
   readonly text: string;
   readonly author: string;
+  readonly reading: Reading;
 }
 
 export interface Build extends Library {
   readonly joinByInvite: typeof joinByInvite;
-  readonly machine: MachineDefinition<readonly Note[], string, null>;
+  readonly defineMachine: typeof defineMachine;
 }
 
-const machineWith = (define: typeof defineMachine): Build['machine'] =>
-  define({
+/** The previous release needs `pinned` for these rules. Until the seal, they run in the simulation's own time zone. */
+export const machineOf = (build: Build, report: Report): MachineDefinition<readonly Note[], string, null> =>
+  build.defineMachine({
     name: 'notes',
     initial: [] as readonly Note[],
     may: 'editor',
-    apply: (notes, text: string, { author }) => ({ state: [...notes, { text, author: author.id }], result: null }),
+    pinned: true,
+    apply(notes, text: string, context) {
+      const reading = takeReading(context);
+      checkReading(report, text, context, reading, notes.at(-1)?.reading);
+      return { state: [...notes, { text, author: context.author.id, reading }], result: null };
+    },
   });
 
-export const currentBuild: Build = { ...currentLibrary, joinByInvite, machine: machineWith(defineMachine) };
+export const currentBuild: Build = { ...currentLibrary, joinByInvite, defineMachine };
 
 /** Imports the release, which `bundleServerWorker` has unpacked beside the bundle. Call it outside a run. */
 export async function loadReleasedBuild(): Promise<Build> {
-  const exports = {} as Build & { readonly defineMachine: typeof defineMachine };
+  const exports = {} as Build;
   // The release imports the first two on demand. Reading them during a run would take real time.
   for (const chunk of ['curve2', 'sealed-connection', 'base', 'features', 'mesh', 'reducer']) {
     const path = `./released/chunks/${chunk}.js`;
     Object.assign(exports, await import(/* @vite-ignore */ path));
   }
-  return { ...exports, machine: machineWith(exports.defineMachine) };
+  return exports;
 }

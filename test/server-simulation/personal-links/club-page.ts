@@ -1,4 +1,4 @@
-/** A tab of the plan `personal-links`, and the user who sits at it. Like the templates, it reopens after a recovery. */
+/** A tab of the plan `personal-links`, and the user who sits at it. Like the templates, it reopens after a recovery, and loads today's build when the previous release halts. */
 import type { RaftError } from '../../../src/errors.ts';
 import type { Group } from '../../../src/group/group.ts';
 import type { ConfirmLink } from '../../../src/group/personal-links.ts';
@@ -7,7 +7,7 @@ import { signalingIn } from '../../../src/host/public-api.ts';
 import type { Browser } from '../browser.ts';
 import type { Report } from '../report.ts';
 import { Tab } from '../tab.ts';
-import type { Build, Note } from './builds.ts';
+import { type Build, currentBuild, machineOf, type Note } from './builds.ts';
 import type { User } from './register.ts';
 
 export type ClubGroup = Group<readonly Note[], string, null>;
@@ -15,6 +15,7 @@ export type ClubGroup = Group<readonly Note[], string, null>;
 export interface ClubPageInit {
   readonly user: User;
   readonly browser: Browser;
+  /** The build that it runs at first. */
   readonly build: Build;
   readonly report: Report;
   readonly options: {
@@ -35,27 +36,37 @@ export class ClubPage {
   failure: RaftError | null = null;
   /** The `conflict` events since the page was loaded. */
   conflicts: string[] = [];
+  build: Build;
   #tab: Tab | null = null;
+  /** The way in which it was opened last. */
+  #enter: ((host: Host) => Promise<ClubGroup>) | null = null;
+  /** Repeats the calls of the previous release, once today's build has the group open. */
+  readonly #interrupted = new Set<() => void>();
+  #isUpdating = false;
 
   constructor(init: ClubPageInit) {
     this.init = init;
     this.user = init.user;
     this.name = init.browser.name;
+    this.build = init.build;
   }
 
   get isLoaded(): boolean {
     return this.#tab !== null;
   }
 
+  get #machine(): ReturnType<typeof machineOf> {
+    return machineOf(this.build, this.init.report);
+  }
+
   create(): void {
-    const { build, options } = this.init;
-    this.#open((host) => host.create(build.machine, signalingIn(options), options));
+    const { options } = this.init;
+    this.#open((host) => host.create(this.#machine, signalingIn(options), options));
   }
 
   follow(invite: string, confirmLink?: ConfirmLink): void {
-    const { build, options } = this.init;
-    const call = { ...options, machine: build.machine, invite, ...(confirmLink && { confirmLink }) };
-    this.#open((host) => build.joinByInvite(call, (action) => action(host)));
+    const call = { ...this.init.options, invite, ...(confirmLink && { confirmLink }) };
+    this.#open((host) => this.build.joinByInvite({ ...call, machine: this.#machine }, (action) => action(host)));
   }
 
   /** Opens the stored group, without any link. */
@@ -63,11 +74,34 @@ export class ClubPage {
     this.#open(async (host) => {
       const [record] = await host.groups();
       if (record === undefined) throw new Error('the browser has not stored the group');
-      return host.open(this.init.build.machine, record, this.init.options);
+      return host.open(this.#machine, record, this.init.options);
     });
   }
 
+  /** Changes to today's build, and reloads the page if it is open. */
+  update(): void {
+    if (this.build === currentBuild) return;
+    const { isLoaded } = this;
+    const enter = this.group === null ? this.#enter : null;
+    this.close('leaves');
+    this.#tell('is updated');
+    this.build = this.init.browser.library = currentBuild;
+    this.#isUpdating = isLoaded;
+    if (!isLoaded) return;
+    if (enter === null) this.reopen();
+    else this.#open(enter);
+  }
+
+  /** Returns whether the error is the halt of the previous release at a seal, which an update ends. */
+  #updatesAfter({ code }: RaftError, tab: Tab): boolean {
+    if (code !== 'UPGRADE_REQUIRED' || this.build === currentBuild) return false;
+    this.init.report.count('released page halted');
+    tab.process.after(200, () => this.#tab === tab && this.update());
+    return true;
+  }
+
   #open(enter: (host: Host) => Promise<ClubGroup>): void {
+    this.#enter = enter;
     if (this.#tab === null) this.conflicts = [];
     const tab = (this.#tab ??= new Tab(this.init.browser));
     this.group = null;
@@ -77,7 +111,7 @@ export class ClubPage {
         const group = await enter(tab.host ?? (await tab.openHost()));
         if (this.#tab === tab) this.#watch(group, tab);
       } catch (error) {
-        if (this.#tab !== tab) return;
+        if (this.#tab !== tab || this.#updatesAfter(error as RaftError, tab)) return;
         this.failure = error as RaftError;
         this.#tell(`cannot open: ${this.failure.code} ${this.failure.message}`);
       }
@@ -90,6 +124,9 @@ export class ClubPage {
     const look = (): void => {
       if (this.group !== group) return;
       const { me } = group;
+      const { halted } = group.status().member;
+      if (halted !== null && !this.#updatesAfter(halted, tab))
+        this.init.report.fail('no-silent-failure', `${this.name} halts: ${halted.message}`);
       if (group.status().unusedInvite) this.init.report.fail('no-silent-failure', `${this.name} calls its link unused`);
       if (me && this.user.id !== null && me.id !== this.user.id)
         this.init.report.fail('rights', `${this.name} acts as ${me.id} instead of ${this.user.name}`);
@@ -104,10 +141,29 @@ export class ClubPage {
     group.on('stopped', ({ code }) => {
       if (code === 'RECOVERED') tab.process.after(200, () => this.group === group && this.reopen());
     });
+    if (!this.#isUpdating) return;
+    this.#isUpdating = false;
+    for (const repeat of this.#interrupted) repeat();
+    this.#interrupted.clear();
   }
 
-  /** Runs `action` in an event of the tab. Never settles if the tab ends first. */
+  /** Runs `action` in an event of the tab. Never settles if the tab ends first, unless an update repeats it. */
   call<Result>(action: (group: ClubGroup) => Promise<Result>): Promise<Result> {
+    if (this.build === currentBuild && !this.#isUpdating) return this.#run(action);
+    return new Promise((resolve, reject) => {
+      const repeat = (): void => resolve(this.#run(action));
+      this.#interrupted.add(repeat);
+      if (this.#isUpdating) return;
+      const end = (): boolean => this.#interrupted.delete(repeat);
+      const isHalt = (error: RaftError): boolean => error.code === 'UPGRADE_REQUIRED' || this.#isUpdating;
+      this.#run(action).then(
+        (result) => end() && resolve(result),
+        (error: unknown) => !isHalt(error as RaftError) && end() && reject(error as RaftError),
+      );
+    });
+  }
+
+  #run<Result>(action: (group: ClubGroup) => Promise<Result>): Promise<Result> {
     const { group } = this;
     if (group === null || this.#tab === null) return Promise.reject(new Error(`${this.name} has no open group`));
     return this.#tab.run(() => action(group));

@@ -5,6 +5,7 @@ import { hostOf } from '../../../src/ids.ts';
 import { Dice } from '../../../toolkit/world/dice.ts';
 import { Scheduler } from '../../../toolkit/world/scheduler.ts';
 import { Browser } from '../browser.ts';
+import { drawRegion } from '../model/readings.ts';
 import { PlainSignaling } from '../plain-signaling.ts';
 import { noSizeLimit } from '../plan.ts';
 import { Report } from '../report.ts';
@@ -21,7 +22,9 @@ export const backupEveryMs = 8000;
 export class Club {
   readonly scheduler: Scheduler = new Scheduler();
   readonly report: Report = new Report(() => this.scheduler.now);
-  readonly register: Register = new Register(this.report);
+  readonly register: Register;
+  /** The build that creates the group. A group of today's release is sealed, and no earlier release can join it. */
+  readonly firstBuild: Build;
   readonly dice: Dice;
   readonly releasedBuild: Build;
   /** Null for even seeds, which have only a signaling server. */
@@ -38,6 +41,8 @@ export class Club {
     const plan = { ...limits, backupEveryMs, backupsKept: 50, keepsVote: true };
     this.dice = new Dice(seed, 1);
     this.releasedBuild = releasedBuild;
+    this.firstBuild = seed % 6 < 4 ? releasedBuild : currentBuild;
+    this.register = new Register(this.report, this.firstBuild === releasedBuild);
     this.server = seed % 2 === 1 ? new SimServer(network, plan, this.report) : null;
     this.#service = this.server ?? new PlainSignaling(network);
     this.#webRtc = new SimWebRtc(network);
@@ -52,6 +57,14 @@ export class Club {
     return [...this.pages].filter(({ isLoaded }) => isLoaded);
   }
 
+  /** Whether a page that is online has applied the fence, at which the previous release halts. */
+  get isFenced(): boolean {
+    return this.online.some(
+      ({ build, group }) =>
+        build === currentBuild && group?.control.replica().member.components.machine.sealing.isFenced,
+    );
+  }
+
   pick(fits: (page: ClubPage) => boolean): ClubPage {
     return this.dice.pick([...this.pages].filter(fits)) ?? assert.fail('no page fits');
   }
@@ -63,6 +76,7 @@ export class Club {
     const name = `${user.name}${++this.#browsers}`;
     const browser = new Browser(name, identity, this.#service, this.#webRtc, server === null || dice.chance(0.6));
     browser.library = build;
+    browser.region = drawRegion(dice);
     browser.computer.latencyMs = dice.duration(3, 60);
     report.tell(
       `${name} is ${identity.host}${build === currentBuild ? '' : ', on the previous release'}${browser.hasWebRtc ? '' : ', without WebRTC'}`,
@@ -144,19 +158,22 @@ export class Club {
     }
   }
 
+  /** Compares what a page reads with the model. */
+  read(page: ClubPage): Promise<void> {
+    const { register } = this;
+    return this.expectCall(page, 'read', async (group) => {
+      const expected = register.acknowledged;
+      const { value } = await group.read((notes) => notes, { timeoutMs: patienceMs });
+      register.checkNotes(page.name, value, expected);
+      register.checkUsers(page.name, group.users.list);
+    });
+  }
+
   /** Brings all members online, and compares what each reads with the model. */
   async check(): Promise<void> {
-    const { register } = this;
     await this.reopenAll();
     await this.settle();
-    for (const page of this.pages) {
-      await this.expectCall(page, 'read', async (group) => {
-        const expected = register.acknowledged;
-        const { value } = await group.read((notes) => notes, { timeoutMs: patienceMs });
-        register.checkNotes(page.name, value, expected);
-        register.checkUsers(page.name, group.users.list);
-      });
-    }
+    for (const page of this.pages) await this.read(page);
     this.report.count('reunion');
   }
 }

@@ -3,17 +3,23 @@ import { currentBuild } from './builds.ts';
 import type { Club } from './club.ts';
 import { recoverySteps } from './recovery-steps.ts';
 import { hasEnded } from './register.ts';
-import { admit, type ClubStep, hasLink, loseAndReturn, tryEndedLink, userSteps } from './user-steps.ts';
+import { admit, type ClubStep, hasLink, loseAndReturn, saveLink, tryEndedLink, userSteps } from './user-steps.ts';
 
 export const clubSteps: readonly ClubStep[] = [...userSteps, ...recoverySteps];
 
 const stepsPerRun = 3;
 
 export async function playPersonalLinks(club: Club): Promise<void> {
-  const { dice, report, server, register, releasedBuild } = club;
+  const { dice, report, server, register, firstBuild } = club;
   await server?.untilServing();
-  for (const build of [currentBuild, releasedBuild, currentBuild, dice.pick([currentBuild, releasedBuild])])
-    await admit(club, build);
+  await admit(club, firstBuild);
+  await admit(club, firstBuild);
+  if (firstBuild !== currentBuild) {
+    // The second user's page keeps the group unsealed, for as long as it votes or is connected.
+    club.owner.update();
+    await saveLink(club, club.owner);
+  }
+  for (const build of [currentBuild, dice.pick([currentBuild, firstBuild])]) await admit(club, build);
   await club.check();
   const steps = clubSteps.filter(({ isHosted }) => isHosted === undefined || isHosted === (server !== null));
   for (let taken = 0; taken < stepsPerRun; taken++) {
@@ -22,7 +28,7 @@ export async function playPersonalLinks(club: Club): Promise<void> {
     await club.scheduler.sleep(dice.duration(10, 5000));
     report.tell(`step: ${step.name}`);
     report.count(step.name);
-    if (club.online.some((page) => !hasLink(page) && page.group?.status().member.role === 'leader'))
+    if (club.online.some((page) => page.build !== currentBuild && page.group?.status().member.role === 'leader'))
       report.count('released leader');
     await step.take(club);
     await club.check();

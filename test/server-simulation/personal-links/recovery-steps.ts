@@ -18,6 +18,7 @@ import {
   remove,
   saveLink,
   tryEndedLink,
+  updateAll,
 } from './user-steps.ts';
 
 const serverOf = ({ server }: Club): SimServer => server ?? assert.fail('the group has no server');
@@ -54,7 +55,7 @@ async function recoverFrom(club: Club, source: ClubPage): Promise<void> {
   for (const tab of [phone, ...others]) await expectReturn(club, tab);
   for (const tab of others) tab.close('leaves');
   club.pages.add(phone);
-  if (source.init.build !== currentBuild) report.count('recovery from a released member');
+  if (source.build !== currentBuild) report.count('recovery from a released member');
 }
 
 /**
@@ -84,7 +85,7 @@ async function recoverFromStale(club: Club): Promise<void> {
   for (const page of club.online)
     if (!follows(page)) report.fail('liveness', `${page.name} does not follow, and ${page.describe()}`);
   await (isRemoval ? remove : saveLink)(club, affected);
-  if (isRemoval) await admit(club, affected.init.build);
+  if (isRemoval) await admit(club, affected.build);
   await tryEndedLink(club, ended);
 }
 
@@ -158,6 +159,35 @@ function rollVolumeBack(club: Club): Promise<void> {
   return endLinkBefore(club, goBack, isUnnoticed);
 }
 
+/**
+ * The server returns to a copy from before the seal, and accepts a command from a page that has missed the seal too.
+ * The merge must not run the commands of the other history unsealed.
+ */
+async function mergeAcrossSeal(club: Club): Promise<void> {
+  const { scheduler, dice, report } = club;
+  const server = serverOf(club);
+  const stale = club.pick(isNoOwner);
+  if (!club.isFenced) report.count('seal rolled back');
+  server.copyStore();
+  stale.close('leaves');
+  stale.update();
+  await updateAll(club);
+  await club.read(club.owner);
+  for (const page of club.online) page.close('crashes');
+  await server.whileDown(() => {
+    report.tell("the server's volume is rolled back");
+    server.storeCopy?.restore();
+    return scheduler.sleep(dice.duration(100, 1000));
+  });
+  stale.reopen();
+  await club.expectThat(() => stale.group !== null, `${stale.name} does not open`);
+  club.startWrite(stale);
+  await scheduler.sleep(dice.between(2000, 8000));
+  await club.reopenAll();
+  await scheduler.sleep(5000);
+  await followServerLog(club);
+}
+
 /** The server is down, and the owner gives up on it. Her browser has everything, so nothing may be lost. */
 function recoverWithoutServer(club: Club): Promise<void> {
   const { scheduler, dice } = club;
@@ -175,5 +205,6 @@ export const recoverySteps: readonly ClubStep[] = [
   { name: 'recover by link from a stale member', weight: 3, isHosted: false, take: recoverFromStale },
   { name: 'roll the group back', weight: 2, isHosted: true, take: rollGroupBack },
   { name: 'roll the volume back', weight: 1.5, isHosted: true, take: rollVolumeBack },
+  { name: 'merge across the seal', weight: 4, isHosted: true, take: mergeAcrossSeal },
   { name: 'recover while the server is down', weight: 1.5, isHosted: true, take: recoverWithoutServer },
 ];

@@ -4,6 +4,7 @@
  */
 import type { UserEntry } from '../../../src/group/users.ts';
 import type { HostId, PersonId } from '../../../src/ids.ts';
+import { isSealed } from '../model/readings.ts';
 import type { Report } from '../report.ts';
 import type { Note } from './builds.ts';
 
@@ -39,9 +40,15 @@ export class Register {
   readonly #authors = new Map<string, User>();
   /** The commands that must remain, in the order of their acknowledgements. */
   readonly #acknowledged: string[] = [];
+  /** The commands that somebody has read as sealed. A merge can run them again, but never unsealed. */
+  readonly #sealed = new Set<string>();
   readonly #report: Report;
 
-  constructor(report: Report) {
+  readonly #mayBeUnsealed: boolean;
+
+  /** @param mayBeUnsealed whether the previous release writes the group's first command */
+  constructor(report: Report, mayBeUnsealed: boolean) {
+    this.#mayBeUnsealed = mayBeUnsealed;
     this.#report = report;
   }
 
@@ -81,7 +88,21 @@ export class Register {
       const user = this.#authors.get(text);
       if (user?.id !== author) report.fail('rights', `${text} of ${user?.name} is attributed to ${author}`);
     }
+    this.#checkSeal(reader, notes);
     report.count('read');
+  }
+
+  #checkSeal(reader: string, notes: readonly Note[]): void {
+    const report = this.#report;
+    for (const [i, { text, reading }] of notes.entries()) {
+      const previous = notes[i - 1]?.reading;
+      if (isSealed(reading)) {
+        if (previous && !isSealed(previous)) report.count('group sealed after unsealed commands');
+        this.#sealed.add(text);
+      } else if (this.#sealed.has(text) || !this.#mayBeUnsealed) {
+        report.fail('one-outcome', `${reader} reads that ${text} has run unsealed`);
+      } else report.count('unsealed command');
+    }
   }
 
   /** Checks the users that a page lists after a read, while no change of permissions is in flight. */

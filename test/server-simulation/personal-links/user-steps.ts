@@ -46,7 +46,7 @@ export async function admit(club: Club, build: Build): Promise<void> {
   if (users.some((other) => other.id === id)) club.report.fail('rights', `${page.name} has joined as another user`);
   user.id = id;
   await club.write(page);
-  if (build === currentBuild) await saveLink(club, page);
+  if (page.build === currentBuild) await saveLink(club, page);
 }
 
 /** Creates a link, which ends the user's earlier ones. */
@@ -188,7 +188,7 @@ async function removeUser(club: Club): Promise<void> {
   club.startWrite(page);
   await remove(club, page);
   await tryEndedLink(club, page.user.link ?? undefined);
-  await admit(club, page.init.build);
+  await admit(club, page.build);
 }
 
 /** The link ends while a finder looks at the question, who then confirms. */
@@ -256,6 +256,19 @@ async function compact(club: Club): Promise<void> {
   for (const page of club.pages) await club.expectCall(page, 'take a snapshot', (group) => group.snapshot());
 }
 
+/** Everybody loads today's build. An owner then seals the group, without any command waiting for that. */
+export async function updateAll(club: Club): Promise<void> {
+  for (const page of club.pages) page.update();
+  await club.settle();
+  // An idle page does not ask again, and a refused one only after 30 s.
+  for (let writes = 0; !club.isFenced; writes++) {
+    if (writes === 10) club.report.fail('liveness', "the group is not sealed, although every page runs today's build");
+    await club.write(club.owner);
+    if (!(await club.scheduler.until(() => club.isFenced, 500))) await club.scheduler.sleep(5000);
+  }
+  await club.write(club.owner);
+}
+
 export const userSteps: readonly ClubStep[] = [
   { name: 'lose a browser and return', weight: 4, take: (club) => loseAndReturn(club, club.pick(hasLink)) },
   { name: 'replace a link', weight: 2, take: replaceLink },
@@ -264,5 +277,6 @@ export const userSteps: readonly ClubStep[] = [
   { name: 'open links beside a stale member', weight: 1, take: meetStaleMember },
   { name: 'decline a link', weight: 1, take: decline },
   { name: 'change the owner', weight: 1, take: changeRole },
+  { name: 'update every page', weight: 2, take: updateAll },
   { name: 'compact the logs', weight: 1.5, take: compact },
 ];
