@@ -42,8 +42,8 @@ const { dice, takePart } = (await recipe('recipes.md', 'dice')) as {
   takePart: (group: Group<Dice, object, null>, onError: (error: unknown) => void) => () => void;
 };
 
-async function open<State>(machine: MachineDefinition<State, object, null>) {
-  const cluster = await openCluster({ machine, members: 3, seed: 1 });
+async function open<State, Command>(machine: MachineDefinition<State, Command, null>, seed = 1) {
+  const cluster = await openCluster({ machine, members: 3, seed });
   onTestFinished(() => cluster.close());
   const [ann, bob, eve] = cluster.members;
   assert(ann && bob && eve);
@@ -64,7 +64,7 @@ test("removing an item by its optimistic id keeps another user's item", async ()
 test('games with the same log positions get different, complete decks', async () => {
   const decks = new Set<string>();
   for (let count = 0; count < 3; count++) {
-    const { ann, bob } = await open(game);
+    const { ann, bob } = await open(game, count + 1);
     await ann.propose('shuffle');
     const { deck } = await bob.read();
     expect(deck).toEqual(ann.group.state.deck);

@@ -100,7 +100,7 @@ function redefine(
   return () => (before ? Reflect.defineProperty(owner, name, before) : Reflect.deleteProperty(owner, name));
 }
 
-/** Returns the object from which `start` inherits a property. Fake timers can make `Date` a subclass of the real one. */
+/** Returns the object from which `start` inherits a property. Fake timers can make `Date` a subclass. */
 export function ownerOf(start: object, name: string): object {
   let owner: object | null = start;
   while (owner !== null && !Object.hasOwn(owner, name)) owner = Reflect.getPrototypeOf(owner);
@@ -137,6 +137,8 @@ export function replaceDate(StandIn: DateConstructor, restorers: (() => void)[])
   restorers.push(replace(globalThis, 'Date', StandIn));
 }
 
+const isSealedNow = (): boolean => current !== null && Boolean(currentSeal());
+
 const wrappedGetters = new WeakSet<object>();
 
 /** Replacing a getter for each command would take 10 µs, so it stays wrapped, and acts only within sealed rules. */
@@ -145,15 +147,24 @@ function wrapGetter(owner: object, name: string, pin: (value: never) => unknown)
   if (original === undefined || wrappedGetters.has(original)) return;
   function get(this: unknown): unknown {
     const value = original?.call(this) as never;
-    return current !== null && currentSeal() ? pin(value) : value;
+    return isSealedNow() ? pin(value) : value;
   }
   wrappedGetters.add(get);
   redefine(owner, name, { get });
 }
 
+/** A package can keep a replacement beyond the call, as uuid does, so a function falls back to the original. */
+function withFallback(replacement: unknown, original: unknown): unknown {
+  if (typeof replacement !== 'function' || typeof original !== 'function') return replacement;
+  return function (this: unknown, ...given: unknown[]): unknown {
+    return Reflect.apply(isSealedNow() ? replacement : original, this, given);
+  };
+}
+
 function pinSealedSources(restorers: (() => void)[]): void {
   const { values, getters } = sealedSources(now);
-  for (const [start, name, value] of values) restorers.push(replace(ownerOf(start, name), name, value));
+  for (const [start, name, value] of values)
+    restorers.push(replace(ownerOf(start, name), name, withFallback(value, Reflect.get(start, name))));
   for (const [start, name, pin] of getters) wrapGetter(ownerOf(start, name), name, pin);
 }
 

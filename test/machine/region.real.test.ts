@@ -1,4 +1,4 @@
-/** Compares `withRegion` and `withGroupRegion` with a Node process that really has the region's time zone and locale. */
+/** Compares `withRegion` and `withGroupRegion` with a Node process that really has the time zone and locale. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';

@@ -126,6 +126,12 @@ describe.each([
     expect(read()).not.toEqual(read());
   });
 
+  test('leave the page the real functions, if a package keeps those of the rules', () => {
+    const kept: (() => unknown)[] = [];
+    run(() => kept.push(crypto.randomUUID.bind(crypto), performance.now.bind(performance)), region);
+    expect(kept.map((read) => read())).toEqual([expect.any(String), expect.closeTo(performance.now(), -5)]);
+  });
+
   test('clone dates with an rfdc from before the command, or from within it', () => {
     const clone = rfdc();
     const read = () => [clone({ at: new Date() }), rfdc()([new Date(5)]), new Date().constructor === Date];
