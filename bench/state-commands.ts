@@ -107,11 +107,35 @@ function tableFigure(name: string, rounds: number, keys: number): Figure {
   return { name, value: value * 1000, unit: 'µs', n: rounds };
 }
 
+/** Measures a command that changes one number beside byte arrays, which are compared before and after it. */
+function bytesFigure(name: string, rounds: number, bytes: unknown): Figure {
+  const log = new Log(
+    defineMachine({
+      name: 'bytes',
+      initial: { bytes, value: 0 },
+      apply: (state, { value }: SetCommand) => ({ state: { ...state, value }, result: value }),
+    }),
+  );
+  const [value = Number.NaN] = timed(rounds, [inTurn(1, (command) => log.apply(command))], roundMs);
+  return { name, value: value * 1000, unit: 'µs', n: rounds };
+}
+
+function bytesFigures(rounds: number): Figure[] {
+  const ids = Array.from({ length: 10_000 }, () => new Uint8Array(16));
+  return [
+    bytesFigure('bytes.none', rounds, null),
+    bytesFigure('bytes.16', rounds, new Uint8Array(16)),
+    bytesFigure('bytes.1MiB', rounds, new Uint8Array(2 ** 20)),
+    bytesFigure('bytes.array.10000', rounds, ids),
+    bytesFigure('bytes.table.10000', rounds, new Table(ids.entries())),
+  ];
+}
+
 export function stateFigures(rounds: number): Figure[] {
   const figures = [100, 1000, 10_000].flatMap((keys) => [
     objectFigure(`object.${keys}`, keys > 1000 ? Math.ceil(rounds / 20) : rounds, keys),
     tableFigure(`table.${keys}`, rounds, keys),
   ]);
   // This case is last, because V8 copies all large objects more slowly once it has seen more than four sets of keys.
-  return [...figures, objectFigure('object.1000.grown', rounds, 990, 10)];
+  return [...figures, ...bytesFigures(rounds), objectFigure('object.1000.grown', rounds, 990, 10)];
 }

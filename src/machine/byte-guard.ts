@@ -7,7 +7,7 @@
 import { isTable, readingRows, Table } from '../encoding/immutable-sorted-map.ts';
 import { recognizeAcrossCopies } from '../copies.ts';
 import { canonical, holdsBytes, withParts } from './plain-data.ts';
-import { type ByteRun, inByteRun, isChanged, ProtectedBytes, undoWrites } from './protected-bytes.ts';
+import { type ByteRun, inByteRun, type ProtectedBytes, protectionOf } from './protected-bytes.ts';
 import { currentSeal, isPredicting } from './rules-scope.ts';
 
 /** Thrown if the rules have written to a byte array of the state. */
@@ -21,52 +21,77 @@ export class ByteWrite extends TypeError {
   }
 }
 
-const reported = new WeakSet<Uint8Array>();
 let transfers = 0;
 
 /** Grows whenever an array is found without its buffer. A state that has one must be replaced by `repaired`. */
 export const transferCount = (): number => transfers;
 
-/** Returns the array with its right content, or a replacement if its buffer was transferred. */
-function repair(bytes: Uint8Array): Uint8Array {
-  if (!isChanged(bytes)) return bytes;
-  const isUndone = undoWrites(bytes);
-  if (!isUndone) transfers++;
-  if (!reported.has(bytes)) {
-    reported.add(bytes);
+/** Undoes the writes of code outside the rules. Returns false if the array must be replaced. */
+function repair(protection: ProtectedBytes): boolean {
+  if (!protection.isChanged) return true;
+  if (!protection.isReported) {
+    protection.isReported = true;
     // oxlint-disable-next-line no-console, no-restricted-globals -- the write has returned, so no error can report it
     console.warn(
       'flotilla: code outside a command changed a byte array (Uint8Array) of the state, and the change was undone. ' +
         'Copy the array with `slice()` before you write to it or transfer its buffer',
     );
   }
-  return isUndone ? bytes : canonical(ProtectedBytes.contentOf(bytes));
+  if (protection.undoWrites()) return true;
+  transfers++;
+  return false;
 }
 
-/** Passes the byte arrays of a canonical value through `map`. Returns the same value unless one is replaced. */
-function mapBytes(value: unknown, map: (bytes: Uint8Array) => Uint8Array, entersTables: boolean): unknown {
+/** V8 reads the elements of a frozen array much more slowly than those of a copy. */
+const partsOf = (value: object): unknown[] => (Array.isArray(value) ? [...(value as unknown[])] : Object.values(value));
+
+/**
+ * Returns a canonical value in which the arrays that fail `isUsable` are replaced. It is the same value if none does.
+ */
+function replacing(value: unknown, isUsable: (protection: ProtectedBytes) => boolean, entersTables: boolean): unknown {
   if (!holdsBytes(value)) return value;
-  if (value instanceof Uint8Array) return map(value);
+  if (value instanceof Uint8Array) {
+    const protection = protectionOf(value);
+    return protection === undefined || isUsable(protection) ? value : canonical(protection.content);
+  }
   if (isTable(value)) {
     if (!entersTables) return value;
     const pages = Table.pagesOf(value);
-    const mapped = mapBytes(pages, map, true) as typeof pages;
-    return mapped === pages ? value : canonical(Table.ofPages(mapped));
+    const intact = replacing(pages, isUsable, true) as typeof pages;
+    return intact === pages ? value : canonical(Table.ofPages(intact));
   }
-  // V8 reads the elements of a frozen array much more slowly than those of a copy.
-  const parts: unknown[] = Array.isArray(value) ? [...(value as unknown[])] : Object.values(value);
-  let isSame = true;
-  for (let i = 0; i < parts.length; i++) {
-    const part = parts[i];
-    if (typeof part !== 'object') continue;
-    parts[i] = mapBytes(part, map, entersTables);
-    isSame &&= parts[i] === part;
-  }
-  return isSame ? value : canonical(withParts(value, parts));
+  const parts = partsOf(value);
+  const intact = parts.map((part) => replacing(part, isUsable, entersTables));
+  return intact.every((part, i) => Object.is(part, parts[i])) ? value : canonical(withParts(value, intact));
 }
 
-/** Returns a canonical value, after undoing all writes to its byte arrays. */
-export const repaired = <Value>(value: Value): Value => mapBytes(value, repair, true) as Value;
+/** Undoes all writes to the byte arrays of a canonical value. Returns that value, unless a buffer was transferred. */
+export const repaired = <Value>(value: Value): Value => replacing(value, repair, true) as Value;
+
+/** The long results of `outerBytesOf`. A command leaves most branches as they are. */
+const outerBytes = new WeakMap<object, readonly ProtectedBytes[]>();
+const manyParts = 32;
+
+/** Adds the byte arrays of a canonical value that are not in a table to `found`, and returns that. */
+function outerBytesOf(value: unknown, found: ProtectedBytes[] = []): ProtectedBytes[] {
+  if (!holdsBytes(value)) return found;
+  if (value instanceof Uint8Array) {
+    const protection = protectionOf(value);
+    if (protection !== undefined) found.push(protection);
+    return found;
+  }
+  const known = outerBytes.get(value);
+  if (known !== undefined) {
+    for (const protection of known) found.push(protection);
+    return found;
+  }
+  // A table has no enumerable parts.
+  const parts = partsOf(value);
+  const start = found.length;
+  for (const part of parts) outerBytesOf(part, found);
+  if (parts.length >= manyParts) outerBytes.set(value, found.slice(start));
+  return found;
+}
 
 /**
  * Runs code of the rules on a canonical state. Its writes to the state's byte arrays are undone, except in an entry
@@ -89,30 +114,49 @@ export function guardBytes<State, Value>(state: State, rules: (state: State) => 
 }
 
 function watching<State, Value>(run: ByteRun, state: State, rules: (state: State) => Value): Value {
-  const watch = (bytes: Uint8Array): Uint8Array => {
-    if (ProtectedBytes.isKnownTo(run, bytes)) return bytes;
-    const intact = repair(bytes);
-    ProtectedBytes.watch(run, intact);
+  /** Returns false if an array must be replaced. */
+  const watch = (value: object): boolean => {
+    let isIntact = true;
+    for (const protection of outerBytesOf(value)) {
+      if (protection.run === run.id) continue;
+      if (repair(protection)) {
+        protection.run = run.id;
+        run.watched.push(protection);
+      } else {
+        isIntact = false;
+      }
+    }
+    return isIntact;
+  };
+  // A reducer may read one large row many times.
+  const reached = new Map<unknown, unknown>();
+  const reach = (value: unknown): unknown => {
+    if (!holdsBytes(value)) return value;
+    if (!reached.has(value)) reached.set(value, watch(value) ? value : replaced(value));
+    return reached.get(value);
+  };
+  const replaced = (value: object): object => {
+    // The replacements belong to the state, so this run must not count as their creator.
+    const intact = inByteRun(() => replacing(value, (protection) => protection.run === run.id, false)) as object;
+    watch(intact);
     return intact;
   };
-  const reach = (value: unknown): unknown => mapBytes(value, watch, false);
-  // A reducer may read one large row many times.
-  const rows = new Map<unknown, unknown>();
-  const read = (row: unknown): unknown => {
-    if (!holdsBytes(row)) return row;
-    if (!rows.has(row)) rows.set(row, reach(row));
-    return rows.get(row);
-  };
   const intact = reach(state) as State;
-  return readingRows(read, () => rules(intact));
+  return readingRows(reach, () => rules(intact));
 }
 
 /** Keeps or undoes the writes of a run. Returns whether any were undone. */
 function settle({ created, watched }: ByteRun): boolean {
-  if (created.length === 0 && watched.length === 0) return false;
   const keepsAll = !currentSeal() && !isPredicting();
-  const undone = keepsAll ? [] : watched.filter(isChanged);
-  for (const bytes of undone) undoWrites(bytes);
-  for (const bytes of keepsAll ? [...created, ...watched] : created) ProtectedBytes.keepWrites(bytes);
-  return undone.length > 0;
+  let isUndone = false;
+  for (const protection of created) protection.keepWrites();
+  for (const protection of watched) {
+    if (keepsAll) {
+      protection.keepWrites();
+    } else if (protection.isChanged) {
+      protection.undoWrites();
+      isUndone = true;
+    }
+  }
+  return isUndone;
 }

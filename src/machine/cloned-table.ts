@@ -124,10 +124,11 @@ function stepTo(key: unknown, parent: object): string {
 
 /** Returns whether a canonical state has another kind of container where the preceding one had a table. */
 export function replacesTable(before: unknown, after: unknown): boolean {
-  if (before === after || !holdsTables(before) || !isContainer(after)) return false;
-  if (!isTable(before)) {
-    return Object.entries(before).some(([key, part]) => replacesTable(part, (after as Fields)[key]));
-  }
+  if (before === after || !holdsTables(before) || typeof after !== 'object' || after === null) return false;
+  const parts = after as Fields;
+  // V8 reads the elements of a frozen array much more slowly than those of a copy.
+  if (Array.isArray(before)) return [...(before as unknown[])].some((part, i) => replacesTable(part, parts[i]));
+  if (!isTable(before)) return Object.keys(before).some((key) => replacesTable((before as Fields)[key], parts[key]));
   if (!isTable(after)) return true;
   const pages = Table.pagesOf(before);
   if (!holdsTables(pages)) return false;

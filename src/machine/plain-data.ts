@@ -11,7 +11,7 @@ import { checkShape, decode, encode } from '../encoding/msgpack.ts';
 import { isOwnTable, isTable, Table } from '../encoding/immutable-sorted-map.ts';
 import { isBytes, isDateOfAnyRealm } from '../realms.ts';
 import { IdentityBase } from './identity-base.ts';
-import { ProtectedBytes } from './protected-bytes.ts';
+import { protect } from './protected-bytes.ts';
 
 /** The maximum nesting depth of states and results. */
 const maxDepth = 128;
@@ -162,7 +162,7 @@ class CanonicalValue extends IdentityBase {
       // plain `Uint8Array`.
       const copy = new Uint8Array(value);
       // An input is only encoded.
-      if (pass.origin !== 'input') ProtectedBytes.protect(copy);
+      if (pass.origin !== 'input') protect(copy);
       CanonicalValue.mark(copy, flags.bytes, value.byteLength);
       return copy;
     }
@@ -203,7 +203,8 @@ class CanonicalValue extends IdentityBase {
       if (typeof field === 'object' && field !== null && #outline in field) {
         // Fast path for fields that are already canonical. Most fields of a large object come from the previous state.
         partsSize += field.#size;
-        outline = join(outline, field.#outline);
+        const part = field.#outline;
+        if (part !== outline) outline = join(outline, part);
         continue;
       }
       const passed = CanonicalValue.visit(field, pass, typeof field === 'object' ? childOf(previous, key) : undefined);
@@ -257,7 +258,8 @@ class CanonicalValue extends IdentityBase {
       if (typeof element === 'string') size += element.length;
       else if (typeof element === 'object' && element !== null && #outline in element) {
         size += element.#size;
-        outline = join(outline, element.#outline);
+        const part = element.#outline;
+        if (part !== outline) outline = join(outline, part);
       } else if (typeof element !== 'number') {
         const passed = CanonicalValue.visit(element, pass, childOf(previous, i));
         if (passed !== element) elements[i] = passed;

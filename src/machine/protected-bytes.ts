@@ -9,9 +9,9 @@ import { areRulesRunning } from './rules-scope.ts';
 /** One synchronous run of the application's rules. */
 export interface ByteRun {
   /** The arrays that have become canonical during the run, such as its command's. No other code has them yet. */
-  readonly created: Uint8Array[];
+  readonly created: ProtectedBytes[];
   /** The arrays of the state that the rules could reach. */
-  readonly watched: Uint8Array[];
+  readonly watched: ProtectedBytes[];
   readonly id: number;
 }
 
@@ -32,54 +32,42 @@ const throwingMethods: PropertyDescriptorMap = Object.fromEntries(
   }),
 );
 
-export class ProtectedBytes extends IdentityBase {
-  #content: Uint8Array;
+export class ProtectedBytes {
+  readonly bytes: Uint8Array;
+  /** What `bytes` must contain. The application never gets it. */
+  content: Uint8Array;
   /** The last run that has created or watched the array. */
-  #run = current?.id ?? 0;
+  run: number = current?.id ?? 0;
+  /** Whether the developer has been warned of a write. */
+  isReported = false;
 
-  /** Protects an array that has its own buffer, and that no other code has seen. */
-  static protect(bytes: Uint8Array): void {
-    Object.defineProperties(new ProtectedBytes(bytes), throwingMethods);
-    current?.created.push(bytes);
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes;
+    this.content = new Uint8Array(bytes);
   }
 
-  private constructor(bytes: Uint8Array) {
-    super(bytes);
-    this.#content = new Uint8Array(bytes);
+  get isChanged(): boolean {
+    const { bytes, content } = this;
+    const { length } = content;
+    if (bytes.length !== length) return true;
+    const words = length < manyBytes ? 0 : length >>> 2;
+    if (words > 0 && wordsDiffer(new Int32Array(bytes.buffer, 0, words), new Int32Array(content.buffer, 0, words)))
+      return true;
+    for (let i = 4 * words; i < length; i++) if (bytes[i] !== content[i]) return true;
+    return false;
   }
 
-  /** Returns what the array must contain. The caller must not pass that on. */
-  static contentOf(bytes: Uint8Array): Uint8Array {
-    return #content in bytes ? bytes.#content : bytes;
-  }
-
-  /** Makes the writes to an array permanent. */
-  static keepWrites(bytes: Uint8Array): void {
-    if (!(#content in bytes) || !isChanged(bytes)) return;
-    // An array whose buffer was transferred is empty, and cannot be copied.
-    bytes.#content = bytes.length === 0 ? new Uint8Array(0) : new Uint8Array(bytes);
-  }
-
-  /** Returns whether the run has created the array, or watches it already. */
-  static isKnownTo(run: ByteRun, bytes: Uint8Array): boolean {
-    return #run in bytes && bytes.#run === run.id;
-  }
-
-  static watch(run: ByteRun, bytes: Uint8Array): void {
-    if (#run in bytes) bytes.#run = run.id;
-    run.watched.push(bytes);
-  }
-}
-
-export function isChanged(bytes: Uint8Array): boolean {
-  const content = ProtectedBytes.contentOf(bytes);
-  const { length } = content;
-  if (bytes.length !== length) return true;
-  const words = length < manyBytes ? 0 : length >>> 2;
-  if (words > 0 && wordsDiffer(new Int32Array(bytes.buffer, 0, words), new Int32Array(content.buffer, 0, words)))
+  /** Returns false if that is impossible, because the array's buffer was transferred. */
+  undoWrites(): boolean {
+    if (this.bytes.length !== this.content.length) return false;
+    Uint8Array.prototype.set.call(this.bytes, this.content);
     return true;
-  for (let i = 4 * words; i < length; i++) if (bytes[i] !== content[i]) return true;
-  return false;
+  }
+
+  keepWrites(): void {
+    // An array whose buffer was transferred is empty, and cannot be copied.
+    if (this.isChanged) this.content = this.bytes.length === 0 ? new Uint8Array(0) : new Uint8Array(this.bytes);
+  }
 }
 
 function wordsDiffer(one: Int32Array, other: Int32Array): boolean {
@@ -87,13 +75,28 @@ function wordsDiffer(one: Int32Array, other: Int32Array): boolean {
   return false;
 }
 
-/** Undoes the writes to an array. Returns false if that is impossible, because its buffer was transferred. */
-export function undoWrites(bytes: Uint8Array): boolean {
-  const content = ProtectedBytes.contentOf(bytes);
-  if (bytes.length !== content.length) return false;
-  Uint8Array.prototype.set.call(bytes, content);
-  return true;
+/** A `WeakMap` would scatter the protections in memory, which slows down the comparison of many arrays. */
+class ProtectionField extends IdentityBase {
+  readonly #protection: ProtectedBytes;
+
+  constructor(protection: ProtectedBytes) {
+    super(protection.bytes);
+    this.#protection = protection;
+  }
+
+  static of(bytes: object): ProtectedBytes | undefined {
+    return #protection in bytes ? bytes.#protection : undefined;
+  }
 }
+
+/** Protects an array that has its own buffer, and that no other code has seen. */
+export function protect(bytes: Uint8Array): void {
+  const protection = new ProtectedBytes(bytes);
+  Object.defineProperties(new ProtectionField(protection), throwingMethods);
+  current?.created.push(protection);
+}
+
+export const protectionOf = (bytes: Uint8Array): ProtectedBytes | undefined => ProtectionField.of(bytes);
 
 /** Calls `action` as a new run. */
 export function inByteRun<Value>(action: (run: ByteRun) => Value): Value {
