@@ -1,6 +1,6 @@
 /**
  * Finds a reducer that loses a `Table` in a deep copy. `structuredClone`, a spread and cloning packages turn it into
- * `{}`, and JSON into a plain object. A sealed group rejects such a command (C39), so what is found here is part of the
+ * `{}`, and JSON into a plain object. A sealed group rejects such a command (C38), so what is found here is part of the
  * log's meaning.
  *
  * Nothing distinguishes such a copy from any other object. So if a command's output looks like one, the reducer runs

@@ -1,6 +1,6 @@
 /**
  * Runs a reducer or a migration on a canonical state, and returns its canonical output. It enforces what freezing
- * cannot: that the code writes to no byte array of the state (C38), and loses no table in a copy (C39).
+ * cannot: that the code writes to no byte array of the state (C37), and loses no table in a copy (C38).
  */
 import { jsonConversions } from '../encoding/immutable-sorted-map.ts';
 import { guardBytes, repaired } from './byte-guard.ts';

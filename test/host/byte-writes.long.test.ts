@@ -1,4 +1,4 @@
-/** C38 through the public API. `test/machine/byte-guard.test.ts` has the cases. */
+/** C37 through the public API. `test/machine/byte-guard.test.ts` has the cases. */
 import { expect, test } from 'vitest';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { openCluster } from '../../toolkit/testing/index.ts';
@@ -17,7 +17,7 @@ const readings = () =>
     },
   });
 
-test("C38 a leader's writes to whatever bytes it holds reach no command, snapshot or other member", async () => {
+test("C37 a leader's writes to whatever bytes it holds reach no command, snapshot or other member", async () => {
   const warnings = collectWarnings();
   const cluster = await openCluster({ machine: readings(), members: 2, seed: 1 });
   const ann = await cluster.untilLeader();

@@ -1,4 +1,4 @@
-/** C38: writes to the byte arrays of a state, by the rules and by other code. */
+/** C37: writes to the byte arrays of a state, by the rules and by other code. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Table } from '../../src/encoding/immutable-sorted-map.ts';
@@ -69,7 +69,7 @@ const mischief = {
   transfer: ({ buffer }: Uint8Array) => void structuredClone(buffer, { transfer: [buffer as ArrayBuffer] }),
 };
 
-test('C38 only copies that commands return change the bytes, whatever the rules and the page write', () => {
+test('C37 only copies that commands return change the bytes, whatever the rules and the page write', () => {
   collectWarnings();
   const step = fc.record({
     op: fc.constantFrom('copy', 'read', 'write', 'write and throw', 'store'),

@@ -1,4 +1,4 @@
-/** C39: rules that lose a table in a deep copy. */
+/** C38: rules that lose a table in a deep copy. */
 import rfdc from 'rfdc';
 import { describe, expect, test } from 'vitest';
 import { Table } from '../../src/encoding/immutable-sorted-map.ts';
@@ -44,7 +44,7 @@ const copies: [string, Copy][] = [
   ['a spread', spread],
 ];
 
-describe.each(copies)('C39 a copy by %s', (_, copy) => {
+describe.each(copies)('C38 a copy by %s', (_, copy) => {
   test.each<[string, string, Step]>([
     ['the state', 'state.cards', (state) => ({ ...copy(state), title: 'Shopping' })],
     [
