@@ -7,12 +7,12 @@ import type { PageDownload, PageName } from './measure.ts';
 type Figures = Pick<PageDownload, 'requests' | 'kB' | 'rounds'>;
 
 export const documentedPages: Readonly<Record<PageName, Figures>> = {
-  'peer-to-peer': { requests: 5, kB: 257, rounds: 2 },
-  accounts: { requests: 11, kB: 329, rounds: 2 },
+  'peer-to-peer': { requests: 5, kB: 268, rounds: 2 },
+  accounts: { requests: 11, kB: 340, rounds: 2 },
 };
 
 /** `dist/flotilla.js`, after gzip. */
-export const documentedSingleFileKb = 429;
+export const documentedSingleFileKb = 441;
 
 /** All that a first visit to a project from the React template downloads, after gzip. */
-export const documentedTemplateKb = 440;
+export const documentedTemplateKb = 453;
