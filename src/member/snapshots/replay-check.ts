@@ -236,8 +236,9 @@ export class ReplayCheck {
 
   #describe(problem: string): string {
     const impurity =
-      'depends on the locale or the time zone (set `utc: true`), a random comparator, a variable of its module, ' +
-      '`Date.now()` or `Math.random()`. `checkMachine` finds these';
+      'depends on a random comparator or a variable of its module. Before a seal, or with `utc: false` or ' +
+      '`pinned: false`, it can also depend on the locale or the time zone, `Date.now()` or `Math.random()`. ' +
+      '`checkMachine` finds these';
     return this.#isDevelopment
       ? `${problem}. That is expected if you have edited the reducer or \`initial\`, which needs a new \`version\` in ` +
           `production. If nothing was edited, \`initial\` varies between loads, or the reducer ${impurity}`
