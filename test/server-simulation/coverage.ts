@@ -192,6 +192,7 @@ const inEveryPersonalLinkBatch = [
   'group sealed after unsealed commands',
   'released page halted',
   'seal rolled back',
+  'histories merged',
   'group recovered',
 ];
 

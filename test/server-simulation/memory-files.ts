@@ -48,6 +48,16 @@ export class MemoryFiles {
     }
   }
 
+  /** Copies the synced files. Returns the function that replaces all files with that copy. */
+  copy(): () => void {
+    const copied = [...this.#syncedNames].filter(([, { isSynced }]) => isSynced);
+    return () => {
+      this.#names.clear();
+      for (const [path, inode] of copied) this.#names.set(path, inode);
+      this.#syncedNames = new Map(copied);
+    };
+  }
+
   /** Each name that was not synced may have its old or its new file, and each such file may be empty. */
   losePower(): void {
     for (const name of new Set([...this.#names.keys(), ...this.#syncedNames.keys()])) {

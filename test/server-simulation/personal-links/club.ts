@@ -159,7 +159,7 @@ export class Club {
   }
 
   /** Compares what a page reads with the model. */
-  read(page: ClubPage): Promise<void> {
+  #read(page: ClubPage): Promise<void> {
     const { register } = this;
     return this.expectCall(page, 'read', async (group) => {
       const expected = register.acknowledged;
@@ -173,7 +173,7 @@ export class Club {
   async check(): Promise<void> {
     await this.reopenAll();
     await this.settle();
-    for (const page of this.pages) await this.read(page);
+    for (const page of this.pages) await this.#read(page);
     this.report.count('reunion');
   }
 }

@@ -19,6 +19,7 @@ import {
   saveLink,
   tryEndedLink,
   updateAll,
+  writeSealed,
 } from './user-steps.ts';
 
 const serverOf = ({ server }: Club): SimServer => server ?? assert.fail('the group has no server');
@@ -160,32 +161,35 @@ function rollVolumeBack(club: Club): Promise<void> {
 }
 
 /**
- * The server returns to a copy from before the seal, and accepts a command from a page that has missed the seal too.
- * The merge must not run the commands of the other history unsealed.
+ * The server returns to a copy from before the seal, and accepts commands from a page that has missed all since. Either
+ * history is sealed: that page's if it is the owner's. The merge must not run the sealed commands unsealed.
  */
 async function mergeAcrossSeal(club: Club): Promise<void> {
-  const { scheduler, dice, report } = club;
+  const { scheduler, dice, report, owner } = club;
   const server = serverOf(club);
-  const stale = club.pick(isNoOwner);
+  const stale = dice.chance(0.6) ? owner : club.pick(isNoOwner);
   if (!club.isFenced) report.count('seal rolled back');
   server.copyStore();
+  // A newer backup would reveal the rollback.
+  const restoreBackups = server.files.copy();
   stale.close('leaves');
   stale.update();
-  await updateAll(club);
-  await club.read(club.owner);
+  await (stale === owner ? club.write(club.pick(isNoOwner)) : updateAll(club));
   for (const page of club.online) page.close('crashes');
   await server.whileDown(() => {
-    report.tell("the server's volume is rolled back");
+    report.tell("the server's volume and its backups are rolled back");
     server.storeCopy?.restore();
+    restoreBackups();
     return scheduler.sleep(dice.duration(100, 1000));
   });
   stale.reopen();
-  await club.expectThat(() => stale.group !== null, `${stale.name} does not open`);
-  club.startWrite(stale);
-  await scheduler.sleep(dice.between(2000, 8000));
+  // A server that notices the rollback all the same waits for the other browsers.
+  if (await scheduler.until(() => club.areSettled([stale]), 15_000))
+    await (stale === owner ? writeSealed(club) : club.write(stale));
   await club.reopenAll();
   await scheduler.sleep(5000);
   await followServerLog(club);
+  if (server.journal.some((line) => line.includes('run again'))) report.count('histories merged');
 }
 
 /** The server is down, and the owner gives up on it. Her browser has everything, so nothing may be lost. */

@@ -88,11 +88,11 @@ export class Register {
       const user = this.#authors.get(text);
       if (user?.id !== author) report.fail('rights', `${text} of ${user?.name} is attributed to ${author}`);
     }
-    this.#checkSeal(reader, notes);
+    this.checkSeal(reader, notes);
     report.count('read');
   }
 
-  #checkSeal(reader: string, notes: readonly Note[]): void {
+  checkSeal(reader: string, notes: readonly Note[]): void {
     const report = this.#report;
     for (const [i, { text, reading }] of notes.entries()) {
       const previous = notes[i - 1]?.reading;

@@ -256,17 +256,23 @@ async function compact(club: Club): Promise<void> {
   for (const page of club.pages) await club.expectCall(page, 'take a snapshot', (group) => group.snapshot());
 }
 
-/** Everybody loads today's build. An owner then seals the group, without any command waiting for that. */
-export async function updateAll(club: Club): Promise<void> {
-  for (const page of club.pages) page.update();
-  await club.settle();
+/** The owner writes until she has sealed the group, which no command waits for, and then once more. */
+export async function writeSealed(club: Club): Promise<void> {
+  const { owner } = club;
   // An idle page does not ask again, and a refused one only after 30 s.
   for (let writes = 0; !club.isFenced; writes++) {
     if (writes === 10) club.report.fail('liveness', "the group is not sealed, although every page runs today's build");
-    await club.write(club.owner);
+    await club.write(owner);
     if (!(await club.scheduler.until(() => club.isFenced, 500))) await club.scheduler.sleep(5000);
   }
-  await club.write(club.owner);
+  await club.write(owner);
+  club.register.checkSeal(owner.name, owner.group?.state ?? []);
+}
+
+export async function updateAll(club: Club): Promise<void> {
+  for (const page of club.pages) page.update();
+  await club.settle();
+  await writeSealed(club);
 }
 
 export const userSteps: readonly ClubStep[] = [
