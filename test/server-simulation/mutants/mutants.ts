@@ -8,6 +8,7 @@ import { peopleMutants } from './people-mutants.ts';
 import { personalLinkMutants } from './personal-link-mutants.ts';
 import { releaseMutants } from './release-mutants.ts';
 import { routingMutants } from './routing-mutants.ts';
+import { sealMutants } from './seal-mutants.ts';
 import type { ServerMutant } from './server-mutant.ts';
 
 export const serverMutants: readonly ServerMutant[] = [
@@ -343,4 +344,5 @@ hosted.leadSoon();`,
   ...personalLinkMutants,
   ...releaseMutants,
   ...routingMutants,
+  ...sealMutants,
 ];
