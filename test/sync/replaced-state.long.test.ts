@@ -108,7 +108,7 @@ describe('C32 a state that gives way to the group’s', () => {
     const halted = await club.open();
     await club.book('friday');
     expect([haltOf(halted), halted.state]).toEqual(['DIVERGED', ['tuesday', 'friday']]);
-    expect(club.warnings).toEqual([expect.stringMatching(/checkMachine.*time zone.*`utc: true`.*random comparator/)]);
+    expect(club.warnings).toEqual([expect.stringMatching(/checkMachine.*random comparator.*time zone.*`utc: false`/)]);
 
     const first = await club.reload(halted);
     const views = [club.track(first), club.track(await club.open())];
