@@ -6,9 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
+import { defineMachine } from '../../src/machine/reducer.ts';
 import * as node from '../../src/node/index.ts';
 import { createTransport } from '../../src/transport/custom/custom-transport.ts';
-import { list } from '../host/tabs.ts';
+import { list, type List } from '../host/tabs.ts';
+import { collectWarnings } from '../warnings.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'flotilla-stored-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -102,4 +104,27 @@ test('a removed member forgets its group, and joins again', async () => {
 
 test('listGroups requires a store', async () => {
   await expect(node.listGroups({ storage: 'memory' })).rejects.toThrow('`directory` or `database`');
+});
+
+test('C36 a member with an edited reducer halts, and continues with a copy that the earlier one opens', async () => {
+  collectWarnings();
+  const options = optionsIn('edited');
+  const close = (group: List): Promise<void> => {
+    group.close();
+    return node.whenClosed(group);
+  };
+  const created = await node.createGroup(options);
+  await created.propose('x');
+  await close(created);
+  const apply = (state: string[], word: string) => ({ state: [...state, word.toUpperCase()], result: 0 });
+  const machine = defineMachine({ name: list.name, initial: [] as string[], apply });
+  const edited = await node.openGroup({ ...options, machine, id: created.id });
+  await expect(edited.propose('y')).rejects.toMatchObject({ code: 'DIVERGED', outcome: 'not-done' });
+  await edited.acceptReplay();
+  await edited.propose('y');
+  const [{ id } = expect.fail()] = await edited.listCopies();
+  await close(edited);
+  const copy = await node.openGroup({ ...options, id });
+  expect([edited.state, copy.state, copy.status().member.halted]).toEqual([['X', 'Y'], ['x'], null]);
+  await close(copy);
 });
