@@ -25,7 +25,9 @@ const open = (page: Page, limit: number, backup?: number[]): Promise<readonly st
       const file = given.backup && new Blob([new Uint8Array(given.backup)]);
       const imported = file && (await flotilla.importStore(file, { as: 'group' }));
       const options = { machine, outbox: true };
-      const group = await (imported ? flotilla.openGroup({ ...options, id: imported.id }) : flotilla.openFromUrl(options));
+      const group = await (imported
+        ? flotilla.openGroup({ ...options, id: imported.id })
+        : flotilla.openFromUrl(options));
       Object.assign(globalThis, { course: group });
       const element = document.body.appendChild(document.createElement('div'));
       flotilla.showSyncStatus(flotilla.trackSync(group, { noun: 'list' }), element);

@@ -264,6 +264,10 @@ export class Page {
     if (isWithdrawn && reason.message.includes('reload the page')) {
       this.process.after(1000, () => this.#stage.reload(this));
     }
+    // No rules that are still deployed reproduce such a state, so its user continues unless a peer repairs it (C36).
+    this.process.after(10_000, () => {
+      if (this.group?.status().member.replayDifference?.isRefused) this.group.acceptReplay().catch(() => undefined);
+    });
   }
 
   /** Whether an upgrade could enable access control on a server that has missed a recovery, which it then rejects. */

@@ -59,7 +59,7 @@ export interface ReplayCheckInit {
   readonly slot: DigestSlot;
   /** Whether the digest is that of the primary tab, which also reports the differences that halt nobody. */
   readonly isSecondary?: boolean;
-  /** Returns whether the stored state was found to differ from the group's, so that other rules may be the right ones. */
+  /** Returns whether the stored state has differed from the group's, so that other rules may be right. */
   readonly wasDivergent?: () => boolean;
 }
 
