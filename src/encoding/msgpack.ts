@@ -9,6 +9,7 @@
 import { DecodeError, Decoder, Encoder, ExtData, ExtensionCodec } from '@msgpack/msgpack';
 import { isBytes, ownBytes } from '../realms.ts';
 import { isTable, PageBuilder, Table } from './immutable-sorted-map.ts';
+import { keyCache } from './key-cache.ts';
 
 /** The maximum nesting depth of arrays and objects that `encode` accepts. */
 const maxEncodedDepth = 200;
@@ -38,7 +39,7 @@ register(extension.object, decodeObject);
 register(extension.table, decodeTable);
 
 const encoder = new Encoder({ extensionCodec: codec, maxDepth: maxEncodedDepth + 1 });
-const decoder = new Decoder({ extensionCodec: codec });
+const decoder = new Decoder({ extensionCodec: codec, keyDecoder: keyCache });
 
 /**
  * Registers the decoder of an extension type. Its encoder matches nothing, because `writable` creates the extension

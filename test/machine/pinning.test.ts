@@ -279,3 +279,15 @@ test('the check for a missing version does not move the numbers', () => {
 test('refuses a `pinned` that is not a boolean', () => {
   expect(() => defineMachine({ ...rulesOf(() => 0), pinned: 'yes' as never })).toThrow('pinned');
 });
+
+test('`Math.random` does not depend on the keys that a member has decoded before', () => {
+  const machine = pinned(() => Math.random());
+  const rollAfter = (command: unknown): unknown => {
+    const replica = new ReplicatedMachine(machine);
+    replica.apply(commandEntry(machine, command, { index: 1, sequence: 1, wallTime }));
+    return replica.state;
+  };
+  const manyKeys = Object.fromEntries(Array.from({ length: 5000 }, (_, i) => [`key é${i}`, i]));
+  expect(rollAfter(manyKeys)).toBe(rollAfter(null));
+  expect(machine.decode(machine.encode(manyKeys))).toEqual(manyKeys);
+});
