@@ -293,7 +293,7 @@ class CanonicalValue extends IdentityBase {
 
     let size = mark.#size;
     for (let i = start; i < oldEnd; i++) size -= CanonicalValue.sizeOf(old[i]);
-    // The deepest element, or the only one with a flag, may be gone. Usually the first is like it, which ends the search.
+    // The deepest element, or the only one with a flag, may be gone. Usually the first one ends the search.
     let outline = 0;
     for (let i = 0; i < old.length && outline !== mark.#outline - level; i++) {
       if (i < start || i >= oldEnd) outline = join(outline, CanonicalValue.outlineOf(old[i]));
