@@ -1,6 +1,7 @@
 /**
  * Keeps the byte arrays of a state as the log has made them (C37). Whatever reads a state for the group, be it the
- * rules, a snapshot or a digest, first has the writes of other code undone. The rules' own writes are found when they return.
+ * rules, a snapshot or a digest, first has the writes of other code undone. The rules' own writes are found when they
+ * return.
  *
  * Only branches with byte arrays are visited. For the rules, that excludes the rows of a table that they do not read.
  */
