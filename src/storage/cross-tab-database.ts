@@ -8,6 +8,7 @@ import type { GroupId } from '../ids.ts';
 import type { Database, GroupRecord, WholeLog } from './database.ts';
 import type { RecordReader } from './record-tables.ts';
 import type { SnapshotReader } from './new-member.ts';
+import type { StoredDigest } from './storage.ts';
 import { StoredState } from './stored-state.ts';
 
 export interface SharedDatabase extends Database {
@@ -26,7 +27,7 @@ export interface CommittedState {
   readonly state: PersistentState;
   readonly read: SnapshotReader;
   /** @internal */
-  readonly digest?: WholeLog['digest'];
+  readonly digest?: StoredDigest | null;
 }
 
 /** Returns the name of the store that holds a tab's outbox, for use with `Database.storage`. */
