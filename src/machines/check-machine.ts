@@ -17,6 +17,7 @@ import { differenceOf } from '../machine/plain-difference.ts';
 import type { ReducerMachine } from '../machine/reducer.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import { withSeal } from '../machine/rules-scope.ts';
+import { testSeal } from '../machine/test-seal.ts';
 import {
   checksumOf,
   differenceOfPoints,
@@ -27,7 +28,6 @@ import {
   outcomeOf,
   restoredFrom,
   type Step,
-  testSeal,
 } from './checked-replica.ts';
 import { findDateDependence } from './date-dependence.ts';
 import { describeEnvironmentDependence } from './environment-dependence.ts';
@@ -94,9 +94,11 @@ const aHistory = validator('a non-empty array of commands', (given) => Array.isA
  * Tests that a machine is deterministic, serializable and does not mutate its arguments. Applies the commands three
  * times (once restoring from a snapshot before every command) and compares results and states after each command. The
  * rules run as in a new group, with the log's clock and random numbers, and this computer's time zone and locale. The
- * system clock advances between runs, which exposes machines that still read it. Commands come from three members, one second
- * apart; with `may`, from an owner and two editors. The state is serialized several times per command, so pass a few
- * hundred commands at most. Scheduled commands are applied at their times, also after the last command.
+ * system clock advances between runs, which exposes machines that still read it.
+ *
+ * Commands come from three members, one second apart; with `may`, from an owner and two editors. The state is
+ * serialized several times per command, so pass a few hundred commands at most. Scheduled commands are applied at their
+ * times, also after the last command.
  *
  * The members take turns. If a machine with `may` rejects a command, the check is repeated, and each command then comes
  * from a member from whom the machine accepts it. A console warning lists the commands that were never applied.

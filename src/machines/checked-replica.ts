@@ -6,10 +6,8 @@ import { type CommandPolicy, openCommandPolicy } from '../machine/command-policy
 import type { CommandOutcome, MachineDefinition } from '../machine/machine.ts';
 import { differenceOf } from '../machine/plain-difference.ts';
 import type { ReducerMachine } from '../machine/reducer.ts';
-import { hostRegion } from '../machine/host-region.ts';
 import { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import { currentSeal } from '../machine/rules-scope.ts';
-import type { Seal } from '../machine/seal.ts';
 
 /** The observable state of one replica after a command: the command's outcome, the state and a snapshot checksum. */
 export interface Observation {
@@ -38,14 +36,6 @@ const fixedAuthors: CommandPolicy = {
     return { id: id as PersonId, role: id === members[0] ? 'owner' : 'editor' };
   },
 };
-
-/** Returns a seal like that of a group that this computer creates, but with a fixed seed; null for a byte machine. */
-export function testSeal({
-  version,
-  sealedOptionsOf,
-}: Pick<MachineDefinition<unknown, unknown, unknown>, 'version' | 'sealedOptionsOf'>): Seal | null {
-  return sealedOptionsOf === undefined ? null : { ...hostRegion(), seed: [0, 0], index: 0, version, options: null };
-}
 
 /** Creates a replica of a three-member group that has the current seal. */
 export function newReplica<State, Command, Result>(

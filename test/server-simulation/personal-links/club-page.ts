@@ -1,4 +1,7 @@
-/** A tab of the plan `personal-links`, and the user who sits at it. Like the templates, it reopens after a recovery, and loads today's build when the previous release halts. */
+/**
+ * A tab of the plan `personal-links`, and the user who sits at it. Like the templates, it reopens after a recovery, and
+ * loads today's build when the previous release halts.
+ */
 import type { RaftError } from '../../../src/errors.ts';
 import type { Group } from '../../../src/group/group.ts';
 import type { ConfirmLink } from '../../../src/group/personal-links.ts';

@@ -1,11 +1,11 @@
 /**
- * Wraps a machine so that each command has a unique number, which is encoded in four bytes before the command. A reducer
- * runs as in a sealed group, although the simulated members append no seal.
+ * Wraps a machine so that each command has a unique number, which is encoded in four bytes before the command. A
+ * reducer runs as in a sealed group, although the simulated members append no seal.
  */
 import type { Due, MachineDefinition, MachineInstance, Restorer } from '../../../src/machine/machine.ts';
 import { withSeal } from '../../../src/machine/rules-scope.ts';
 import type { Seal } from '../../../src/machine/seal.ts';
-import { testSeal } from '../../../src/machines/checked-replica.ts';
+import { testSeal } from '../../../src/machine/test-seal.ts';
 
 export interface Numbered<Command> {
   /** The command's unique number, an integer in [0, 2^32). Every scheduled command has 0. */
