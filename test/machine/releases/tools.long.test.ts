@@ -25,7 +25,8 @@ function mergeOf(options: ListOptions) {
 test.each(variants)('`checkMachine` runs a release with %s, and finds its nondeterminism', (_, options) => {
   collectWarnings();
   expect(checkMachine(mergeOf(options), ['w', 'x', 'y', 'z'])).toEqual({ rejected: 0, divergences: [] });
-  const apply = (items: string[]) => ({ state: [...items, `${Math.random()}`], result: '' });
+  let calls = 0;
+  const apply = (items: string[]) => ({ state: [...items, `${calls++}`], result: '' });
   expect(checkMachine(mergeOf({ ...options, apply }), ['x']).divergences.map(({ kind }) => kind)).toContain('again');
 });
 
