@@ -103,6 +103,9 @@ const ofTesting: typeof ofMachines = {
   },
   startClients: { right: [new NoCluster(), { random, count: 1, pace: new NoTime(), answered: () => undefined }] },
   storageAcceptance: { right: [harness] },
+  withSeal: {
+    right: [{ timeZone: 'UTC', locale: 'en-US', seed: [1, 2], options: null, index: 3, version: 1 }, () => null],
+  },
 };
 
 test.each([
