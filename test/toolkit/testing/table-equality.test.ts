@@ -6,6 +6,7 @@ import { build } from 'esbuild';
 import { expect, test } from 'vitest';
 import { defineMachine, Table } from '../../../src/index.ts';
 import { openCluster } from '../../../toolkit/testing/index.ts';
+import { unsealed } from '../../released/unsealed.ts';
 import { threeOf } from './members.ts';
 
 const seats = (owner: unknown) => new Table([['A1', new Table([[1, { owner }]])]]);
@@ -60,7 +61,8 @@ test('a reducer sees a table as released code does', async () => {
       },
     }),
   });
-  const [a] = threeOf(await openCluster({ machine }));
+  // A sealed group rejects the copies.
+  const [a] = threeOf(await openCluster({ machine: unsealed(machine) }));
   expect(await a.propose(null)).toStrictEqual({
     keys: 0,
     spread: {},
