@@ -10,6 +10,7 @@ import { asJson, bookingRules, recordedZone } from './bookings.ts';
 import { closedAfterTest, serve, today } from './proxied-server.ts';
 import { released } from './released-code.ts';
 import type { Package } from './released-package.ts';
+import { unsealed } from './unsealed.ts';
 
 const made = (madeBy('fbf8df9a') as { readonly server: { readonly id: GroupId; readonly state: object } }).server;
 const options = { keepVote: true, log: () => undefined };
@@ -25,7 +26,8 @@ function unpack(path: 'data' | 'backups'): string {
   return join(folder, path);
 }
 
-const machineOf = (build: Package) => build.defineMachine(bookingRules(build === today ? Table : released.Table));
+const machineOf = (build: Package) =>
+  unsealed(build.defineMachine(bookingRules(build === today ? Table : released.Table)));
 
 /** Checks the stored state in the backend and in a page of each build, and that all three then write together. */
 async function expectShared(flotilla: FlotillaServer, build: Package): Promise<void> {
@@ -49,6 +51,19 @@ test.each([
   ['the released', released],
 ])('%s server continues the directory of 1.0.0-rc.2, for pages of both', async (_, build) => {
   await expectShared(await serve(build, { ...options, store: { directory: unpack('data') } }), build);
+});
+
+test("C35 today's backend seals a group of 1.0.0-rc.2 that no page has open, and keeps its state", async () => {
+  const flotilla = await serve(today, { ...options, store: { directory: unpack('data') } });
+  const machine = today.defineMachine(bookingRules(Table));
+  const backend = await closedAfterTest(flotilla.open({ name: 'bookings', machine }));
+  await expect.poll(() => backend.region?.timeZone, polling).toBe(recordedZone);
+  const { invite } = backend;
+  const page = await closedAfterTest(today.joinGroup({ machine, invite, storage: 'memory' }));
+  await page.barrier();
+  for (const group of [backend, page]) expect(asJson(group.state)).toEqual(made.state);
+  const old = closedAfterTest(released.joinGroup({ machine: machineOf(released), invite, storage: 'memory' }));
+  await expect(old.then((group) => group.barrier())).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' });
 });
 
 test('the backup folder of 1.0.0-rc.2 restores the same state', async () => {
