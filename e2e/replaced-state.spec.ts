@@ -15,6 +15,7 @@ const enter = (page: Page, place: { signaling: string } | { invite: string }): P
   page.evaluate(async (given) => {
     const machine = flotilla.defineMachine({
       name: 'bookings',
+      utc: false,
       initial: [] as string[],
       apply(state, time: string) {
         if ([0, 6].includes(new Date(time).getDay())) throw new Error('We are closed on weekends.');
@@ -55,7 +56,7 @@ test('C32 a booking that only one time zone accepts is not dropped in silence @l
     await enter(tab, { invite });
     await expect(tab.getByText('All changes are saved')).toBeVisible();
   }
-  const warned = first.waitForEvent('console', (message) => message.text().includes('`utc: true`'));
+  const warned = first.waitForEvent('console', (message) => message.text().includes('`utc: false`'));
   await first.evaluate((time) => bookings.propose(time), friday);
   await warned;
 
