@@ -9,6 +9,7 @@ import { trackSync } from '../../src/sync/track-sync.ts';
 import { splitInTwo, SplitWorld, type User } from '../features/recovery/split-world.ts';
 import { TestBrowser } from '../host/browser.ts';
 import { list, Tabs } from '../host/tabs.ts';
+import { unsealed } from '../released/unsealed.ts';
 import { collectWarnings } from '../warnings.ts';
 import { TrackedView } from './tracked-view.ts';
 import { VirtualPages } from './virtual-page.ts';
@@ -105,26 +106,32 @@ test('a split is a problem on both sides, until one dismisses it and the other j
   expect(joined.states).not.toContain('saved');
 });
 
-test('a replay that differs is a problem in every tab, also in one that opens later', async () => {
-  collectWarnings();
-  const tabs = new Tabs();
-  const browser = new TestBrowser(tabs, 0);
-  browser.database.durability = 'strict';
-  const first = await tabs.opened(browser.open(0).create(list, null));
-  await tabs.outcome(first.propose('milk'));
-  await tabs.pass(5000);
-  first.close();
-  const edited = defineMachine({ ...rules, apply: (state, item: string) => rules.apply(state, item.toUpperCase()) });
-  const pages = new VirtualPages();
-  await tabs.pass(100);
-  for (const tab of [1, 2]) {
-    const view = new TrackedView(tabs, await tabs.outcome(browser.open(tab).join(edited, first.invite)), {}, pages);
-    await view.shows('differs from what was saved');
-    await tabs.pass(1000);
-    expect(view.state).toBe('problem');
-    expect(view.states).not.toContain('saved');
-  }
-});
+test.each([
+  ['a sealed', list, 'reads your saved list differently', 'blocked'],
+  ['an unsealed', unsealed(defineMachine(rules)), 'differs from what was saved', 'problem'],
+])(
+  'a replay that differs in %s group is shown in every tab, also in a later one',
+  async (_, original, words, state) => {
+    collectWarnings();
+    const tabs = new Tabs();
+    const browser = new TestBrowser(tabs, 0);
+    browser.database.durability = 'strict';
+    const first = await tabs.opened(browser.open(0).create(original, null));
+    await tabs.outcome(first.propose('milk'));
+    await tabs.pass(5000);
+    first.close();
+    const edited = defineMachine({ ...rules, apply: (state, item: string) => rules.apply(state, item.toUpperCase()) });
+    const pages = new VirtualPages();
+    await tabs.pass(100);
+    for (const tab of [1, 2]) {
+      const view = new TrackedView(tabs, await tabs.outcome(browser.open(tab).join(edited, first.invite)), {}, pages);
+      await view.shows(words);
+      await tabs.pass(1000);
+      expect(view.state).toBe(state);
+      expect(view.states).not.toContain('saved');
+    }
+  },
+);
 
 test("counts an edited field and another tab's change as unsaved", async () => {
   const world = new SplitWorld();

@@ -44,6 +44,7 @@ test.each([false, true])('copies the cards that a field with a default has empti
   await cluster.advance(15_000);
 
   await ann.reload({ machine: boardWith(schema.extend({ colour: z.string().default('white') })) });
+  await cluster.wait(ann.group.acceptReplay());
   await ann.propose({ id: 'edited' });
   await ben.reopen();
   await cluster.advance(60_000);

@@ -47,6 +47,7 @@ test.each(runs)('K19 the last state before %s outlasts random edits, seed %i', a
   else if (damage === 'a slow emptying') while (a.group.state.length > 0) await commit(a.group.state.slice(1));
   else await a.reload({ machine: damage === 'an upgrade' ? upgraded : edited });
   if (damage === 'an upgrade') await cluster.wait(a.group.upgrade());
+  if (damage === 'a replay that differs') await cluster.wait(a.group.acceptReplay());
   committed.push(String(a.group.state));
   await work(100);
 
