@@ -20,6 +20,7 @@ import { closedAfterTest, serve, today } from './proxied-server.ts';
 import { released } from './released-code.ts';
 import type { Package } from './released-package.ts';
 import { signedNotesBy } from './server-groups.ts';
+import { unsealed } from './unsealed.ts';
 
 vi.setConfig({ testTimeout: 90_000 });
 
@@ -97,6 +98,10 @@ describe.each([
   const { address, groups } = made[kind];
   beforeEach(({ skip }) => skip(kind === 'postgres' && !hasPostgres));
 
+  /** Today's backend would seal the group before a page of the previous release has opened it. */
+  const forBackend = <Machine extends Parameters<typeof unsealed>[0]>(machine: Machine): Machine =>
+    pages === released ? unsealed(machine) : machine;
+
   async function start(options: ServerOptions = {}) {
     const folder = extractStore(kind);
     const store =
@@ -108,7 +113,7 @@ describe.each([
 
   test('applies the scheduled command without a visitor, and repeats no earlier one', async () => {
     const apply = vi.fn(applyTimer);
-    const { machine } = timersOf(build, apply);
+    const machine = forBackend(timersOf(build, apply).machine);
     const { flotilla } = await start({ machines: (name) => (name === 'timers' ? machine : null) });
     await expect.poll(() => apply.mock.calls.map(([, command]) => command), polling).toContainEqual({ id: 'pending' });
 
@@ -122,7 +127,8 @@ describe.each([
 
   test.each(['erased', 'merged'] as const)('keeps the commands, authors and removal of `%s`', async (name) => {
     const { flotilla, browserOfAnn } = await start();
-    const backend = await closedAfterTest(flotilla.open(notesIn(build, name)));
+    const machine = forBackend(signedNotesBy(build.defineMachine));
+    const backend = await closedAfterTest(flotilla.open({ name, machine }));
     const ann = await signIn(flotilla, pages, name, 'ann', browserOfAnn);
     await ann.propose('today');
     await expect(signIn(flotilla, pages, name, 'eve')).rejects.toMatchObject({ code: 'REMOVED' });
@@ -173,7 +179,8 @@ test.skipIf(!hasPostgres).each([
   const url = await loadDump(extractStore('postgres'));
   const start = async (build: Package) => {
     const flotilla = await serve(build, { store: build.postgres(poolFor(url)), log: () => undefined });
-    return { flotilla, group: await closedAfterTest(flotilla.open(notesIn(build, 'merged'))) };
+    const machine = unsealed(signedNotesBy(build.defineMachine));
+    return { flotilla, group: await closedAfterTest(flotilla.open({ name: 'merged', machine })) };
   };
   const owner = await start(builds[first]);
   const other = await start(builds[second]);

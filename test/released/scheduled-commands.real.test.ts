@@ -10,18 +10,25 @@ import { callEntry } from '../machine/log.ts';
 import { guardedTimers, timers, withDue, withoutDue } from '../machine/timers.ts';
 import { mount, polling } from '../server/mounted.ts';
 import { released, releasedCli } from './released-code.ts';
+import { unsealed } from './unsealed.ts';
 
 const guarded = { ...withoutDue, may: 'editor' };
 
+// A page of the previous release would halt at a seal, and its server cannot hold a sealed group.
+const sharedTimers = unsealed(defineMachine(withDue));
+const sharedGuardedTimers = unsealed(
+  defineMachine({ ...withDue, may: (_state, _command, { role }) => role !== 'server' }),
+);
+
 test.each([
-  ['without', timers, released.defineMachine(withoutDue)],
-  ['with', guardedTimers, released.defineMachine(guarded)],
+  ['without', sharedTimers, released.defineMachine(withoutDue)],
+  ['with', sharedGuardedTimers, released.defineMachine(guarded)],
 ])(
   'C12 a released page without `due` halts before the first due command, %s access control',
   async (_, machine, earlier) => {
     const { flotilla } = await mount();
     const database = await released.LevelDatabase.open(freshDirectory());
-    const before = machine === timers ? defineMachine(withoutDue) : defineMachine(guarded);
+    const before = unsealed(machine === sharedTimers ? defineMachine(withoutDue) : defineMachine(guarded));
     const backend = await flotilla.open({ name: 'lot', machine: before });
     const { invite } = backend;
     const old = await released.joinGroup({ machine: earlier, invite, database });
@@ -31,7 +38,7 @@ test.each([
     });
     await old.propose({ id: 'x', inMs: 0 });
     const page = await (await visitor()).join(machine, invite);
-    if (machine === guardedTimers) {
+    if (machine === sharedGuardedTimers) {
       await expect.poll(() => page.status().cause, polling).toEqual({ kind: 'due-waiting', reason: 'needs-owner' });
       if (page.me !== null) await backend.users.setRole(page.me.id, 'owner');
     }
@@ -96,8 +103,8 @@ test('a backend applies what is due in the initial state, without any other comm
 });
 
 test.each([
-  ['without', timers],
-  ['with', guardedTimers],
+  ['without', sharedTimers],
+  ['with', sharedGuardedTimers],
 ])('C12 a deadline is met after a rollback to the released server, %s access control', async (_, machine) => {
   const directory = freshDirectory();
   const first = await ServerProcess.start(directory);
