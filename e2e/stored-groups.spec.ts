@@ -30,8 +30,8 @@ test('an exported store can be inspected and imported in another browser after t
   const group = await cluster({ members: 1, isolation: 'browser', ...lists() });
   const [first] = group.members;
   for (const command of ['one', 'two', 'three']) await first.propose(command);
-  // The commit index is persisted lazily.
-  await expect.poll(async () => (await lookInto(first, await backUp(first))).hardState?.commit).toBe(4);
+  // The commit index is persisted lazily. The first entry and the three of the seal precede the commands.
+  await expect.poll(async () => (await lookInto(first, await backUp(first))).hardState?.commit).toBe(7);
   const file = await backUp(first);
   const session = await first.page.context().newCDPSession(first.page);
   const { origin } = new URL(first.page.url());
@@ -47,7 +47,7 @@ test('an exported store can be inspected and imported in another browser after t
       }, file),
   });
   const report = await lookInto(elsewhere, file);
-  expect(report).toMatchObject({ record: { member: first.group?.memberId }, log: { last: 4 }, problems: [] });
+  expect(report).toMatchObject({ record: { member: first.group?.memberId }, log: { last: 7 }, problems: [] });
   expect(JSON.stringify(report)).not.toContain('access');
   await expect.poll(() => elsewhere.state()).toEqual(['one', 'two', 'three']);
   expect(await elsewhere.propose('four')).toBe(4);
