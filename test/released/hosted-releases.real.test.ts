@@ -3,21 +3,24 @@ import { execFile } from 'node:child_process';
 import { openAsBlob, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { WebSocket as NodeSocket } from 'ws';
 import { freePort } from '../../scripts/shared/free-port.ts';
 import type { Group } from '../../src/group/group.ts';
 import type { Host } from '../../src/host/host.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
-import { defineMachine, exportStore } from '../../src/index.ts';
-import { importStore } from '../../src/node/index.ts';
+import { exportStore } from '../../src/index.ts';
+import { importStore, LevelDatabase } from '../../src/node/index.ts';
+import { openHostWith } from '../../src/node/node-host.ts';
 import { MemoryDatabase, MemoryStores } from '../../src/storage/memory.ts';
+import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
 import { freshDirectory, ServerProcess, visitor } from '../cli/server-process.ts';
 import { compileCommand } from '../compiled-command.ts';
 import type { ListMachine } from '../machine/releases/lists.ts';
 import { startWorker, workerEntry } from '../server/edge/hosting.ts';
 import { type ListProject, listProject } from './release-lists.ts';
-import { releasedCli, releasedEntry } from './released-code.ts';
+import { type Build, released, releasedCli, releasedEntry } from './released-code.ts';
 
 type List = Group<string[], string, string>;
 
@@ -51,6 +54,40 @@ class Browser {
   }
 }
 
+type HostBuild = Pick<Build, 'LevelDatabase' | 'openHostWith' | 'socketConnect'>;
+const today: HostBuild = { LevelDatabase, openHostWith, socketConnect };
+
+/** The browser of a group's owner, whose store passes from the previous release to today's code. */
+class Owner {
+  readonly #directory = freshDirectory();
+  #opened: { readonly host: Host; readonly database: LevelDatabase } | null = null;
+
+  constructor() {
+    onTestFinished(() => this.close());
+  }
+
+  async reload(build: HostBuild): Promise<Host> {
+    await this.close();
+    const open = (url: string, protocols?: string[]) => new NodeSocket(url, protocols) as unknown as WebSocket;
+    const database = await build.LevelDatabase.open(this.#directory);
+    const connect = build.socketConnect({ open, webRtc: null });
+    const host = await build.openHostWith(database, { openWebSocket: open, connect, configuration: {} });
+    this.#opened = { host, database };
+    return host;
+  }
+
+  async join(machine: ListMachine, invite: string, build = today): Promise<List> {
+    return (await this.reload(build)).join(machine, invite);
+  }
+
+  async close(): Promise<void> {
+    const opened = this.#opened;
+    this.#opened = null;
+    opened?.host.close();
+    await opened?.database.close();
+  }
+}
+
 async function expectHalt(group: List, { fingerprint = '' }: ListMachine): Promise<void> {
   await expect.poll(() => group.status().member.halted?.message, polling).toContain(fingerprint);
   await expect(group.propose('wrong')).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED', outcome: 'not-done' });
@@ -63,13 +100,16 @@ const isLedByServer = (group: List): boolean => ![null, group.memberId].includes
 const padded = Array.from({ length: 150 }, () => 'padded'.padEnd(60_000));
 const upgraded = ['0', '0:before', '0:adopted', '0>a', ...padded.map(() => 'a:padded')];
 
-/** Creates a group without fingerprints, adopts its machine, upgrades it, and lets the server compact its log. */
-async function adoptAndUpgrade({ deployedBy, first }: ListProject, owner: Browser, server: string): Promise<string> {
-  const created = await (await owner.reload()).create(deployedBy(defineMachine), signalingOf(server));
+/**
+ * Creates a group without fingerprints, adopts its machine, upgrades it, and lets the server compact its log. The pages
+ * run the previous release, because today's pages write to no new group on its server (C35).
+ */
+async function adoptAndUpgrade({ deployedBy, firstBy }: ListProject, owner: Owner, server: string): Promise<string> {
+  const created = await (await owner.reload(released)).create(deployedBy(released.defineMachine), signalingOf(server));
   await expect.poll(() => isLedByServer(created), polling).toBe(true);
   await created.propose('before', patient);
   const { invite } = created;
-  const page = await owner.join(first, invite);
+  const page = await owner.join(firstBy(released.defineMachine), invite, released);
   expect(await page.propose('adopted', patient)).toBe('0');
   await page.upgrade(patient);
   for (const item of padded) await page.propose(item, patient);
@@ -89,7 +129,18 @@ async function expectHosted({ first, rival, merged }: ListProject, invite: strin
   newcomer.close();
 }
 
-async function upgradeToMerge({ merged }: ListProject, owner: Browser, invite: string): Promise<void> {
+/** Today's page upgrades the group once `updateServer` has replaced the released server, which cannot hold a seal. */
+async function upgradeToMerge(
+  { merged }: ListProject,
+  owner: Owner,
+  invite: string,
+  updateServer: () => Promise<unknown>,
+): Promise<void> {
+  const early = await owner.join(merged, invite);
+  await expect.poll(() => isLedByServer(early), polling).toBe(true);
+  await expect(early.upgrade(patient)).rejects.toThrow('must be updated first');
+  await owner.close();
+  await updateServer();
   const page = await owner.join(merged, invite);
   await page.upgrade(patient);
   await page.propose('merged', patient);
@@ -104,11 +155,11 @@ describe.each([undefined, 'editor'] as const)('with `may`: %s', (may) => {
     const listening = ['--host', '127.0.0.1', '--port', String(await freePort())];
     const backupsOf = (id: string): string[] =>
       readdirSync(backups).filter((name) => name.startsWith(id) && name.endsWith('.flotilla'));
-    const owner = new Browser();
+    const owner = new Owner();
     const server = await ServerProcess.startWith(releasedCli, data, ...listening);
     const invite = await adoptAndUpgrade(project, owner, server.address);
     await server.end('SIGKILL');
-    owner.close();
+    await owner.close();
 
     // A server backs up a group that has no backup when it first opens it.
     const restarted = await ServerProcess.startWith(releasedCli, data, ...listening, '--backup', backups);
@@ -116,23 +167,26 @@ describe.each([undefined, 'editor'] as const)('with `may`: %s', (may) => {
     await expectHosted(project, invite);
     await expect.poll(() => backupsOf(id), polling).not.toEqual([]);
     await restarted.end('SIGKILL');
-    owner.close();
+    await owner.close();
 
-    await ServerProcess.startWith(releasedCli, newData, ...listening, '--backup', backups);
+    const restored = await ServerProcess.startWith(releasedCli, newData, ...listening, '--backup', backups);
     await run(releasedCli, 'serve', '--data', newData, '--restore', backups);
     const waiting = await owner.join(project.merged, invite);
     await expect.poll(() => waiting.status().member.stopped?.code, polling).toBe('RECOVERED');
-    await upgradeToMerge(project, owner, invite);
+    await upgradeToMerge(project, owner, invite, async () => {
+      await restored.end('SIGKILL');
+      await ServerProcess.start(newData, ...listening);
+    });
   }, 240_000);
 
   test('C20 the released hosting Worker upgrades, compacts and restarts a group', async () => {
     const entry = workerEntry('', 'hostingWorker', releasedEntry('edge/index.js'));
     const workerd = await startWorker(entry);
-    const owner = new Browser();
+    const owner = new Owner();
     const invite = await adoptAndUpgrade(project, owner, await workerd.address('/signaling'));
     await workerd.deploy(entry);
     await expectHosted(project, invite);
-    await upgradeToMerge(project, owner, invite);
+    await upgradeToMerge(project, owner, invite, () => workerd.deploy(workerEntry()));
   }, 240_000);
 });
 

@@ -14,6 +14,8 @@ export interface ListProject {
   /** The first release, and a branch with the same number. */
   readonly first: ListMachine;
   readonly rival: ListMachine;
+  /** The first release, as a build of Flotilla defines it. */
+  readonly firstBy: (define: typeof defineMachine) => ListMachine;
   readonly merged: ListMachine;
 }
 
@@ -23,5 +25,7 @@ export function listProject(options: ListOptions = {}): ListProject {
   const rival = release('b', 1001, [adopted], rulesOf('b', options));
   const merged = release('f', 1002, [rival, first], rulesOf('f', options));
   const deployed = adopted.definedBy as Parameters<typeof defineMachine<string[], string, string>>[0];
-  return { deployedBy: (define) => define(deployed), first, rival, merged };
+  const firstBy: ListProject['firstBy'] = (define) =>
+    define({ ...(first.definedBy as typeof deployed), previous: define(deployed) });
+  return { deployedBy: (define) => define(deployed), first, firstBy, rival, merged };
 }
