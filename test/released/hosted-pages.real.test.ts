@@ -1,16 +1,22 @@
 /** A page of the previous release, without WebRTC, in a group on today's server. */
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { defineMachine } from '../../src/machine/reducer.ts';
 import { freshDirectory, until, visitor } from '../cli/server-process.ts';
-import { type List, list } from '../host/tabs.ts';
-import { guarded, guardedAt2, listAt } from '../server/backend/backend-machines.ts';
+import type { List, list } from '../host/tabs.ts';
+import { guardedAt2, listAt } from '../server/backend/backend-machines.ts';
 import { createInPage, mount, polling } from '../server/mounted.ts';
 import { released } from './released-code.ts';
+import { unsealed } from './unsealed.ts';
 
 const definition = {
   name: 'list',
   initial: [] as string[],
   apply: (state: string[], command: string) => ({ state: [...state, command], result: state.length + 1 }),
 };
+
+// A backend seals its group at once. The upgrades use ordinary machines, and so bring the seal.
+const unsealedList: typeof list = unsealed(defineMachine(definition));
+const guarded: typeof list = unsealed(defineMachine({ ...definition, may: 'editor' }));
 
 async function joinAsReleased(invite: string, machine: typeof list): Promise<List> {
   const database = await released.LevelDatabase.open(freshDirectory());
@@ -43,7 +49,7 @@ test.each([
   ['lacks access control', guardedAt2],
 ])('U4 a backend upgrades while a released voter %s, and the group continues', async (behaviour, machine) => {
   const server = await mount();
-  const { invite } = await server.flotilla.open({ name: 'board', machine: list });
+  const { invite } = await server.flotilla.open({ name: 'board', machine: unsealedList });
   const old = await joinAsReleased(invite, released.defineMachine(definition));
   const job = vi.fn();
   old.runInOneTab(() => void job('old'));

@@ -19,6 +19,7 @@ import { list, type List, Tabs } from '../host/tabs.ts';
 import { mount, polling } from '../server/mounted.ts';
 import { type Build, released } from './released-code.ts';
 import { notesBy, signedNotesBy } from './server-groups.ts';
+import { unsealed } from './unsealed.ts';
 
 const today: Build = { ...node, defineMachine, openHostWith, socketConnect };
 
@@ -79,7 +80,8 @@ test('the server and one page are two disks, for the page and for the backend, a
 
 test.each([
   ['without', notesBy],
-  ['with', signedNotesBy],
+  // An owner seals a new group at once, before the released page can write.
+  ['with', (define: typeof defineMachine) => unsealed(signedNotesBy(define))],
 ])('D16 a released page follows the minimum, %s access control, and counts as a disk', async (_, by) => {
   const machineOf = (build: Build) => by(build.defineMachine) as ReturnType<typeof notesBy>;
   const { flotilla } = await mount();
@@ -87,6 +89,8 @@ test.each([
   await expect.poll(() => page.status().server?.isHosted, polling).toBe(true);
   const old = await (await browser(released)).host.join(machineOf(released), page.invite);
   expect(await old.propose('old')).toBe(1);
+  // A page that has not applied that command takes the group for new, and seals it.
+  await page.barrier();
   await page.setMinDurableCopies(3);
   expect(await old.propose('again')).toBe(2);
   expect([await page.propose('new'), old.minDurableCopies]).toEqual([3, 3]);

@@ -9,8 +9,10 @@ import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
 import { freshDirectory, ServerProcess } from '../cli/server-process.ts';
 import { type Build, released, releasedCli } from './released-code.ts';
 import { notesBy } from './server-groups.ts';
+import { unsealed } from './unsealed.ts';
 
 const today: Build = { ...node, defineMachine, openHostWith, socketConnect };
+const notes = unsealed(notesBy(defineMachine));
 const patiently = { timeout: 30_000 };
 
 /** Opens a host without WebRTC, and records the kind of each WebSocket that it opens. */
@@ -35,7 +37,7 @@ test.each([
   ['the released', releasedCli],
 ])('old and new pages join and write through %s server', async (_, cli) => {
   const server = await ServerProcess.startWith(cli, freshDirectory());
-  const creator = await (await browser(today)).host.create(notesBy(defineMachine), server.signaling);
+  const creator = await (await browser(today)).host.create(notes, server.signaling);
   await creator.propose('created');
   await expect.poll(() => creator.status().member.role, patiently).toBe('follower');
   const { invite } = creator;
@@ -44,7 +46,7 @@ test.each([
   const old = await oldBrowser.host.join(notesBy(released.defineMachine), invite);
   await old.propose('old');
   const newBrowser = await browser(today);
-  const page = await joinByInvite({ machine: notesBy(defineMachine), invite }, (action) => action(newBrowser.host));
+  const page = await joinByInvite({ machine: notes, invite }, (action) => action(newBrowser.host));
   expect(page.state).toEqual(['created', 'old']);
   await page.propose('new');
   await expect.poll(() => old.state, patiently).toEqual(['created', 'old', 'new']);

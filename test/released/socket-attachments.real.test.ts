@@ -6,12 +6,15 @@ import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
 import type { ClientMessage } from '../../signaling-server/protocol.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
+import { defineMachine } from '../../src/machine/reducer.ts';
 import { countingPage } from '../server/edge/counting-page.ts';
-import { list } from '../server/edge/machines.ts';
+import { listBy } from '../server/edge/machines.ts';
 import { Workerd } from '../server/edge/workerd.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { releasedEntry } from './released-code.ts';
+import { unsealed } from './unsealed.ts';
 
+const list = unsealed(listBy(defineMachine));
 const released = (folder: string): string => releasedEntry(`${folder}/index.js`);
 const current = (folder: string): string => resolve('src', folder === 'edge' ? 'server/edge' : folder, 'index.ts');
 const directions = [

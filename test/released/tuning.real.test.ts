@@ -15,11 +15,12 @@ import { compileCommand } from '../compiled-command.ts';
 import { freshDirectory, ServerProcess } from '../cli/server-process.ts';
 import { type Build, released } from './released-code.ts';
 import { notesBy } from './server-groups.ts';
+import { unsealed } from './unsealed.ts';
 
 type Notes = Group<readonly string[], string, number>;
 
 const today: Build = { ...node, defineMachine, openHostWith, socketConnect };
-const notes = notesBy(defineMachine);
+const notes = unsealed(notesBy(defineMachine));
 const patiently = { timeout: 30_000 };
 const tuned = { compression: true, snapshots: { trailingEntries: 0 } };
 const text = 'x'.repeat(900_000);
@@ -103,7 +104,7 @@ test('`flotilla inspect` writes, inspects and imports a compressed file', async 
   const files = freshDirectory();
   const database = await node.LevelDatabase.open(data);
   const host = await node.openNodeHost({ database });
-  await (await host.create(notes, null)).propose(text);
+  await (await host.create(notesBy(defineMachine), null)).propose(text);
   host.close();
   await database.close();
   const cli = await compileCommand('toolkit/bin/cli.ts');
