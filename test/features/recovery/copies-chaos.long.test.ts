@@ -130,7 +130,7 @@ test.each(['I1', 'I2', 'I4', 'I5'])(
         return (await failure(seed).finally(takeOut)) !== '';
       },
       passes: async (seed) => (await failure(seed)) === '',
-      candidates: firstSeeds(100),
+      candidates: firstSeeds(500),
     });
   },
 );
