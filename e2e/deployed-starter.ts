@@ -16,8 +16,11 @@ function edited(source: string, edits: Edits): string {
 
 const rulesExport = "\nexport const testRules = { name: 'board', initial: emptyBoard, command: commandSchema, apply };";
 
-/** A card named Random makes the members diverge. */
-const firstRules: Edits = [['{ id, text }, to,', "{ id, text: text === 'Random' ? `${Math.random()}` : text }, to,"]];
+/** A card named Random makes the members diverge, because each page draws its own number when the module loads. */
+const firstRules: Edits = [
+  ['export const emptyBoard', 'const drawn = Math.random();\nexport const emptyBoard'],
+  ['{ id, text }, to,', "{ id, text: text === 'Random' ? `${drawn}` : text }, to,"],
+];
 
 /** Raises the limit of a column, lowers that of a text, and adds a column, whose commands the first version lacks. */
 const secondRules: Edits = [
