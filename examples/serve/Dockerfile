@@ -6,4 +6,4 @@ RUN npm install ./flotilla-*.tgz classic-level proxy-addr
 EXPOSE 8080
 # Runs as root, because many platforms mount volumes writable only by root. Replace both addresses with yours.
 CMD ["node_modules/.bin/flotilla", "serve", "--data", "/data", "--trust-proxy", "loopback,linklocal,uniquelocal", \
-  "--url", "wss://sync.example.org", "--allowed-origins", "https://example.org", "--keep-vote"]
+  "--url", "wss://sync.example.org", "--allowed-origins", "https://example.org"]

@@ -55,7 +55,7 @@ export class AlwaysOn {
   readonly #opening = new Set<Promise<void>>();
   #closing: Promise<void> | null = null;
   /** Whether the members stay the leaders of their groups when they close, instead of transferring leadership. */
-  #keepsVote = false;
+  #keepsVote = true;
   #options = withoutHistory;
 
   private constructor(host: Host, report: (event: AlwaysOnEvent) => void) {
@@ -71,6 +71,7 @@ export class AlwaysOn {
    * @param invites strings that each contain one or more invites
    * @param report receives the members' events
    * @param ending closes the members when aborted, even while they are still opening
+   * @param keepsVote false to hand each group to a browser at `close`
    * @throws RaftError INVALID_INVITE, INVALID_ARGUMENT if there is no group, STORAGE_FAILED, STORAGE_CORRUPT
    */
   static async start(
@@ -78,7 +79,7 @@ export class AlwaysOn {
     invites: readonly string[],
     report: (event: AlwaysOnEvent) => void,
     ending: AbortSignal = new AbortController().signal,
-    keepsVote = false,
+    keepsVote = true,
     timing?: TimingOptions,
   ): Promise<AlwaysOn> {
     const members = new AlwaysOn(host, report);
@@ -201,7 +202,7 @@ export class AlwaysOn {
   }
 
   /**
-   * Shuts down gracefully: transfers leadership unless `keepsVote` is set, and closes the host. Groups that are still
+   * Shuts down gracefully: transfers leadership if `keepsVote` is false, and closes the host. Groups that are still
    * opening are included. Stored data is retained.
    */
   close(): Promise<void> {

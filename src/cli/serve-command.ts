@@ -141,7 +141,8 @@ export function addServe(program: Command): void {
       parseCount,
     )
     .option('--backup <directory>', 'back up all groups and the keys of the server to this directory')
-    .option('--keep-vote', 'stay the leader when shutting down, so that a restart never has to wait for a browser')
+    .option('--keep-vote', 'stay the leader when shutting down, so that a restart never waits for a browser (default)')
+    .option('--no-keep-vote', 'hand each group to a connected browser when shutting down, to retire this server')
     .option('--list', 'list the groups of all namespaces')
     .option('--delete <group-or-name>', 'delete a group, or all groups of a namespace')
     .option('--name <name>', 'the namespace that --list, --delete, --recover or --restore applies to')
@@ -287,7 +288,7 @@ function settingsIn(options: ServeOptions): Omit<ServerSettings, 'logProblem'> {
   const timing = timingIn(options);
   return settingsOf({
     store: { directory: options.data },
-    ...(options.keepVote === true && { keepVote: true }),
+    keepVote: options.keepVote ?? true,
     ...(timing && { timing }),
     maxGroups: options.maxGroups,
     maxGroupBytes: options.maxGroupMb * 1e6,

@@ -107,9 +107,9 @@ export interface ServerOptions {
   /** Deletes the groups that no client has opened for this many milliseconds. By default none are deleted. */
   readonly forgetAfterMs?: number;
   /**
-   * Whether to stay the leader at shutdown, so that a restart never waits for a browser. By default the server keeps
-   * the groups that follow its clock (`due` or `serverTime`), and at `http.close()` those that the backend has open.
-   * `false` hands these to a page too, which can then accept a command after its deadline.
+   * Whether to stay the leader at shutdown, so that a restart never waits for a browser. Pass `false` to retire the
+   * server: it then hands each group to a connected page, and the group waits for that browser if it closes. Default:
+   * true.
    */
   readonly keepVote?: boolean;
   /** The heartbeat interval and election timeout of the server's members. */
@@ -180,7 +180,7 @@ export function settingsOf(options: ServerOptions): Omit<ServerSettings, 'logPro
   }
   return {
     data: resolve(store !== undefined && 'directory' in store ? store.directory : defaultDirectory),
-    keepsVote: options.keepVote,
+    keepsVote: options.keepVote ?? true,
     maxGroups: options.maxGroups ?? 10_000,
     maxGroupBytes,
     maxFeedBytes,

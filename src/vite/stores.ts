@@ -48,7 +48,7 @@ async function copyWithout(groups: readonly DeleteOptions[], source: string, tar
     for (const entry of await readdir(source, { withFileTypes: true })) {
       if (entry.isFile()) await copyFile(join(source, entry.name), join(directory, entry.name));
     }
-    const server = await createServer({ store: { directory }, keepVote: true, log: () => undefined });
+    const server = await createServer({ store: { directory }, log: () => undefined });
     try {
       for (const group of groups) await server.delete(group);
     } finally {

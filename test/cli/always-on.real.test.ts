@@ -14,9 +14,9 @@ import { hostId, type List, list, listCalled, signalingUrl, Tabs } from '../host
 
 describe('an always-on member', () => {
   const events: AlwaysOnEvent[] = [];
-  const start = (tabs: Tabs, invites: readonly string[]): Promise<AlwaysOn> => {
+  const start = (tabs: Tabs, invites: readonly string[], keepsVote?: boolean): Promise<AlwaysOn> => {
     events.length = 0;
-    return tabs.opened(AlwaysOn.start(tabs.open(9), invites, (event) => events.push(event)));
+    return tabs.opened(AlwaysOn.start(tabs.open(9), invites, (event) => events.push(event), undefined, keepsVote));
   };
   const leads = (voters: number) => (): boolean => {
     const last = events.at(-1);
@@ -38,7 +38,7 @@ describe('an always-on member', () => {
     await tabs.until(leads(1), 'the member to be alone');
     await tabs.outcome(member.close());
 
-    member = await start(tabs, []);
+    member = await start(tabs, [], false);
     const visitor = tabs.open(1);
     const joined = await tabs.opened(visitor.join(list, invite));
     await tabs.until(() => joined.state.length === 2, 'the state');
@@ -55,13 +55,11 @@ describe('an always-on member', () => {
     visitor.close();
   });
 
-  test('with --keep-vote, restarts without waiting for the browser that was open at shutdown', async () => {
+  test('restarts without waiting for the browser that was open at shutdown', async () => {
     const tabs = new Tabs();
     const first = tabs.open(0);
     const created = await tabs.opened(first.create(list, signalingUrl));
-    const report = (event: AlwaysOnEvent): number => events.push(event);
-    events.length = 0;
-    const before = await tabs.opened(AlwaysOn.start(tabs.open(9), [created.invite], report, undefined, true));
+    const before = await start(tabs, [created.invite]);
     await tabs.until(leads(2), 'the member to lead two voters');
     expect(await tabs.outcome(created.propose('x'))).toBe(1);
     await tabs.outcome(before.close());
@@ -133,7 +131,7 @@ describe('an always-on member', () => {
     await tabs.outcome(member.close());
   });
 
-  test('stops opening groups when aborted during startup, and leaves all groups available', async () => {
+  test('stops opening groups when aborted during startup, and hands all groups over if it is retired', async () => {
     const tabs = new Tabs();
     const first = tabs.open(0);
     const groups: List[] = [];
@@ -141,6 +139,7 @@ describe('an always-on member', () => {
     const member = await start(
       tabs,
       groups.map(({ invite }) => invite),
+      false,
     );
     await tabs.until(() => groups.every((group) => group.status().member.role !== 'leader'), 'the member to lead all');
     await tabs.outcome(member.close());
@@ -154,7 +153,7 @@ describe('an always-on member', () => {
       if (++opened === 2) ending.abort();
       return open(...given);
     }) as typeof host.open;
-    const again = await tabs.opened(AlwaysOn.start(host, [], (event) => events.push(event), ending.signal));
+    const again = await tabs.opened(AlwaysOn.start(host, [], (event) => events.push(event), ending.signal, false));
     await tabs.outcome(again.ended);
     expect(opened).toBe(2);
     for (const group of groups) expect(await tabs.outcome(group.propose('b'))).toBe(2);

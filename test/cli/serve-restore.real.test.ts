@@ -261,7 +261,7 @@ test.each([
   ],
 ])('--restore replaces a group whose %s is damaged', long, async (_, isDamaged) => {
   const deployment = new Deployment();
-  const server = await deployment.start('--keep-vote');
+  const server = await deployment.start();
   const ann = await visitor();
   const owner = await ann.create(sayings, server.signaling);
   await untilHosted(owner);
@@ -320,14 +320,14 @@ test('a page whose code adds access control brings back a deleted group that has
 
 test('a data directory that was rolled back loses nothing that a connected browser has', long, async () => {
   const deployment = new Deployment();
-  let server = await deployment.start('--keep-vote');
+  let server = await deployment.start();
   const ann = await visitor();
   const group = await ann.create(sayings, server.signaling);
   await untilHosted(group);
   await server.end('SIGTERM');
   const volume = freshDirectory();
   cpSync(deployment.data, volume, { recursive: true, filter: (path) => !path.endsWith('.sock') });
-  server = await deployment.start('--keep-vote');
+  server = await deployment.start();
   await group.propose('after the snapshot of the volume', untilDone);
   await deployment.loseDisk(server);
   cpSync(volume, deployment.data, { recursive: true });
@@ -341,9 +341,9 @@ test('a data directory that was rolled back loses nothing that a connected brows
   expect(textsOf(await written(ann, group.invite, 'next'))).toEqual(['after the snapshot of the volume', 'next']);
 });
 
-test('with --keep-vote, a restart does not wait for the page that was open during the shutdown', long, async () => {
+test('a restart does not wait for the page that was open during the shutdown', long, async () => {
   const deployment = new Deployment();
-  const server = await deployment.start('--keep-vote');
+  const server = await deployment.start();
   const ann = await visitor();
   const group = await ann.create(sayings, server.signaling);
   await untilHosted(group);

@@ -88,9 +88,9 @@ test.skipIf(!existsSync('/dev/full'))(
   },
 );
 
-test('the server transfers leadership and exits with 0 despite repeated signals, also during startup', async () => {
+test('with --no-keep-vote, the server hands over and exits with 0 despite repeated signals, also at startup', async () => {
   const data = freshDirectory();
-  const starting = ServerProcess.begin(data);
+  const starting = ServerProcess.begin(data, '--no-keep-vote');
   await starting.until(({ event }) => event === 'listening');
   const created = await (await visitor()).create(list, starting.signaling);
   await starting.requestHosting(created.invite);

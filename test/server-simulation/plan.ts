@@ -39,7 +39,7 @@ export interface ServerPlan {
   readonly backupEveryMs: number;
   readonly backupsKept: number;
   /** Whether the server keeps its vote across SIGTERM. Undefined for the default, which depends on the group. */
-  readonly keepsVote: boolean | undefined;
+  readonly keepsVote: boolean;
   /** The number of processes that share a database. Omitted for one process on a directory. */
   readonly processes?: number;
   readonly timing?: TimingOptions | undefined;
@@ -115,7 +115,7 @@ export const drawClockError = (dice: Dice): number => dice.pick([hourMs, 3 * day
 /** Returns whether a group at this machine version follows the server's clock, and is never handed over (C16). */
 export function staysWithServer({ keepsVote, serverTime }: ServerPlan, group: GroupPlan, version = 1): boolean {
   const followsClock = serverTime === true || (group.dueFrom ?? Infinity) <= version;
-  return keepsVote !== false && group.isCreatedByBackend && followsClock;
+  return keepsVote && group.isCreatedByBackend && followsClock;
 }
 
 export function drawPlan(dice: Dice): Plan {
@@ -138,7 +138,7 @@ export function drawPlan(dice: Dice): Plan {
       maxGroupBytes: dice.chance(0.15) ? smallGroupBytes : noSizeLimit,
       backupEveryMs: dice.pick([4000, 4000, dayMs]),
       backupsKept: dice.pick([1, 3]),
-      keepsVote: dice.chance(0.6) ? true : undefined,
+      keepsVote: dice.chance(0.6),
     },
     hasBackend: false,
     browsers: dice.between(2, 4),
@@ -229,7 +229,9 @@ export const withSomeCrowd = (plan: Plan, dice: Dice): Plan =>
 export function withSomeTimers(plan: Plan, dice: Dice): Plan {
   if (!dice.chance(0.3)) return plan;
   const groups = plan.groups.map((group): GroupPlan => ({ ...group, dueFrom: dice.chance(0.85) ? 1 : 2 }));
-  return { ...plan, groups, hasMachines: plan.hasBackend && dice.chance(0.85) };
+  // A handover would exempt the backend's groups from the checks of the server's clock (C16).
+  const keepsVote = plan.server.keepsVote || groups.some(({ isCreatedByBackend }) => isCreatedByBackend);
+  return { ...plan, groups, server: { ...plan.server, keepsVote }, hasMachines: plan.hasBackend && dice.chance(0.85) };
 }
 
 /** Leaves a group to the pages if the backend cannot create it: a room, or a group that shares its namespace. */

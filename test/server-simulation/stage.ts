@@ -114,8 +114,8 @@ export class Stage implements PageContext {
     if (browser.tabsOpened === 0) return;
     for (const site of this.sites) {
       site.ledger.excuseOutboxes();
-      // Without `--keep-vote`, the member of the previous user or guest may have the server's vote, and never returns.
-      const mayHaveVote = !this.plan.server.keepsVote && !site.staysWithServer;
+      // With `--no-keep-vote`, the member of the previous user or guest may have the server's vote, and never returns.
+      const mayHaveVote = !this.plan.server.keepsVote;
       site.mayNeedOperator ||= site.accounts !== null && mayHaveVote && !site.isIndependent;
     }
   }

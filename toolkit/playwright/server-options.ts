@@ -9,7 +9,7 @@ export interface ServeOptions {
   readonly port?: number;
   /** The data directory, which holds the key in the server's address. Default: a temporary directory. */
   readonly data?: string;
-  /** Further arguments of `flotilla serve`, such as `--keep-vote`. */
+  /** Further arguments of `flotilla serve`, such as `--no-keep-vote`. */
   readonly args?: readonly string[];
 }
 

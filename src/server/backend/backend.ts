@@ -114,16 +114,6 @@ export class Backend {
     return typed(this.#open(options as unknown as AnyOpenOptions, settings));
   }
 
-  /** Returns whether the application has an unclosed handle to a group, or is opening one, outside `onOpen`. */
-  isHeld(name: string, group: string): boolean {
-    return [...this.#replicas].some(([shared, scope]) => {
-      const call = this.#firstCalls.get(shared);
-      if (scope !== undefined || !shared.hasCallers || call?.name !== name) return false;
-      const id = shared.replica?.group.id ?? call.id;
-      return id === undefined || id === group;
-    });
-  }
-
   /** Runs `onOpen` in a scope of its own, and closes the groups of that scope when `signal` is aborted. */
   runInScope<Result>(scope: OpenScope, action: () => Result): Result {
     scope.signal.addEventListener('abort', () => {

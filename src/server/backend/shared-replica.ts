@@ -56,10 +56,6 @@ export class SharedReplica {
     return this.#replica;
   }
 
-  get hasCallers(): boolean {
-    return this.#callers > 0;
-  }
-
   /** Adds a caller, and returns the function that removes it. Call that once. */
   retain(): () => void {
     const { clock, lingerMs } = this.#init;

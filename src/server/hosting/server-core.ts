@@ -258,8 +258,8 @@ export class ServerCore {
   }
 
   /** See `HostedGroups.handOver`. */
-  handOver(isHeld: (group: GroupId) => boolean): Promise<void> {
-    return this.deps.groups.handOver(isHeld);
+  handOver(): Promise<void> {
+    return this.deps.groups.handOver();
   }
 
   /**

@@ -331,11 +331,10 @@ export class NamespaceRegistry implements OwnerCaller {
   /**
    * Prepares for the loss of all connections, while the backend stays open. Leaves the namespaces to other processes if
    * there are any, and otherwise transfers leadership as at shutdown.
-   * @param isHeld see `HostedGroups.handOver`
    */
-  async handOver(isHeld: (name: string, group: string) => boolean = () => false): Promise<void> {
+  async handOver(): Promise<void> {
     if (this.delegates.length > 0) this.#abandonAll(shuttingDown());
-    else await Promise.all(this.servers.map(({ name, core }) => core.handOver((group) => isHeld(name, group))));
+    else await Promise.all(this.servers.map(({ core }) => core.handOver()));
   }
 
   /**

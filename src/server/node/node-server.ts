@@ -207,9 +207,7 @@ export class NodeServer implements FlotillaServer {
   /** Hands the groups over, unless pages can still connect through another HTTP server. */
   async #handOver(): Promise<void> {
     const isReachable = [...this.#drains.values()].some(({ isOpen }) => isOpen);
-    if (!isReachable && this.#closing === null) {
-      await this.namespaces.handOver((name, group) => this.backend.isHeld(name, group));
-    }
+    if (!isReachable && this.#closing === null) await this.namespaces.handOver();
     // A shutdown needs the sockets for its own handover.
     await this.#closing;
   }

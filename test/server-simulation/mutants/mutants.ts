@@ -73,7 +73,7 @@ export const serverMutants: readonly ServerMutant[] = [
   },
   {
     name: 'vote-given-away',
-    bug: 'SIGTERM gives the only vote to a page despite `--keep-vote`',
+    bug: 'SIGTERM gives the only vote to a page although the server should keep it',
     breaks: ['liveness'],
     focus: 'shutdown',
     edits: [

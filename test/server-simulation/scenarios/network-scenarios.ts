@@ -173,8 +173,7 @@ const stopListening: Scenario = async (stage) => {
   await scheduler.sleep(40_000);
   await server.run?.request(async () => server.run?.namespaces?.handOver());
   await scheduler.sleep(2000);
-  if (leads() === (plan.server.keepsVote ?? false))
-    report.fail('liveness', 'the wrong member leads after the handover');
+  if (leads() === plan.server.keepsVote) report.fail('liveness', 'the wrong member leads after the handover');
   server.computer.offlineUntil = scheduler.now + 30_000;
   server.trouble(30_000);
   if (leads()) expectAtMost(stage, 'the time to commit without the server', await tab.write(), 25_000);

@@ -1,5 +1,5 @@
 /** What happens to the server. */
-import { dayMs, staysWithServer } from '../plan.ts';
+import { dayMs } from '../plan.ts';
 import type { Site } from '../site.ts';
 import type { Stage } from '../stage.ts';
 import { longestDelayMs } from '../timers.ts';
@@ -31,11 +31,8 @@ function terminate(stage: Stage): boolean {
   if (serving === null) return false;
   report.tell('the server gets SIGTERM');
   server.trouble(0);
-  // By default it hands its vote to a page, and then depends on that browser.
-  for (const site of plan.server.keepsVote ? [] : sites) {
-    const version = site.upgrade?.mayBeLost === false ? 2 : 1;
-    if (!staysWithServer(plan.server, site.plan, version)) site.isIndependent = false;
-  }
+  // A server that hands its vote to a page then depends on that browser.
+  if (!plan.server.keepsVote) for (const site of sites) site.isIndependent = false;
   restartAfterExit(stage);
   serving.terminate();
   return true;

@@ -1,4 +1,4 @@
-/** A backend's group that follows the server's clock is not handed to a page. */
+/** A server keeps its groups at shutdown, and those that follow its clock also above the size limit. */
 import { expect, onTestFinished, test } from 'vitest';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { openCluster, type VirtualServerOptions } from '../../../toolkit/testing/index.ts';
@@ -33,6 +33,7 @@ async function start(machine: typeof plain, server: VirtualServerOptions = {}) {
 }
 
 test.for([
+  ['neither `due` nor `serverTime`', plain, {}],
   ['`due`', scheduled, {}],
   ['`due` and `may`', controlled, {}],
   ['`due` that the restarted backend has not opened', scheduled, { machines: () => null }],
@@ -50,7 +51,7 @@ test.for([
 });
 
 test.for([
-  ['neither `due` nor `serverTime`', plain, {}],
+  ['`keepVote: false`', plain, { keepVote: false }],
   ['`due` and `keepVote: false`', scheduled, { keepVote: false }],
   ['`serverTime` and `keepVote: false`', plain, { serverTime: true, keepVote: false }],
 ] as const)('a group with %s is handed over at shutdown', async ([, machine, server]) => {

@@ -59,16 +59,16 @@ const stacks: Readonly<Record<string, (flotilla: FlotillaServer) => Promise<() =
   },
 };
 
-test.for(Object.entries(stacks))('closing %s hands the group over to its page', async ([, start]) => {
-  const flotilla = await create();
+test.for(Object.entries(stacks))('with `keepVote: false`, closing %s hands the group over', async ([, start]) => {
+  const flotilla = await create({ keepVote: false });
   const stop = await start(flotilla);
   const page = await createInPage(flotilla.address('board'));
   await stop();
   expect(await page.propose('alone')).toBe(1);
 });
 
-test('a request in progress can still write', async () => {
-  const flotilla = await create();
+test('a request in progress can still write before the handover', async () => {
+  const flotilla = await create({ keepVote: false });
   const { http, port, close } = await attach(flotilla, createHttpServer({ keepAliveTimeout: 1 }));
   const page = await createInPage(flotilla.address('board'));
   const answer = fetch(`http://127.0.0.1:${port}/orders`);
@@ -87,14 +87,10 @@ test.for(['open', 'being opened'])('the backend writes after `http.close` to a g
   const flotilla = await create();
   const { close } = await attach(flotilla);
   const page = await createInPage(flotilla.address('board'));
-  const other = await createInPage(flotilla.address('board'));
-  const elsewhere = await createInPage(flotilla.address('chat'));
   const opening = flotilla.open({ name: 'board', id: page.id, machine: list });
   if (phase === 'open') await opening;
   await close();
   expect(await (await opening).propose('last job')).toBe(1);
-  expect(await other.propose('alone')).toBe(1);
-  expect(await elsewhere.propose('alone')).toBe(1);
 });
 
 test('`keepVote: false` hands over a group that the backend has open', async () => {
@@ -102,18 +98,6 @@ test('`keepVote: false` hands over a group that the backend has open', async () 
   const { close } = await attach(flotilla);
   const page = await createInPage(flotilla.address('board'));
   await flotilla.open({ name: 'board', machine: list });
-  await close();
-  expect(await page.propose('alone')).toBe(1);
-});
-
-test('a group that only `onOpen` has open is handed over', async () => {
-  let opened: unknown;
-  const flotilla: FlotillaServer = await create({
-    onOpen: async (name) => (opened = await flotilla.open({ name, machine: list })),
-  });
-  const { close } = await attach(flotilla);
-  const page = await createInPage(flotilla.address('board'));
-  await expect.poll(() => opened !== undefined, polling).toBe(true);
   await close();
   expect(await page.propose('alone')).toBe(1);
 });
@@ -150,8 +134,8 @@ test("the connection of Flotilla's own request in progress ends after the respon
   expect(await text(client)).toContain('204 No Content');
 });
 
-test('with keepVote the server stays the leader, and serves again after another `listen`', async () => {
-  const flotilla = await create({ keepVote: true });
+test('the server stays the leader, and serves again after another `listen`', async () => {
+  const flotilla = await create();
   const { http, port, close } = await attach(flotilla);
   const page = await createInPage(flotilla.address('board'));
   await close();
@@ -160,8 +144,8 @@ test('with keepVote the server stays the leader, and serves again after another 
   expect(await page.propose('again')).toBe(1);
 });
 
-test('closing one of two HTTP servers ends only its sockets', async () => {
-  const flotilla = await create();
+test('closing one of two HTTP servers ends only its sockets, and hands nothing over', async () => {
+  const flotilla = await create({ keepVote: false });
   await attach(flotilla);
   const second = await attach(flotilla);
   const page = await createInPage(flotilla.address('board'));

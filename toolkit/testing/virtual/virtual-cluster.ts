@@ -152,8 +152,8 @@ function readOptions<State, Command, Result>(given: VirtualClusterOptions<State,
 
 const signalingUrl = 'ws://signaling.example';
 
-/** A hosting server admits pages anonymously, runs no machine, and never hands a group to a browser. */
-const hostingOptions: VirtualServerOptions = { authorize: () => true, machines: () => undefined, keepVote: true };
+/** A hosting server admits pages anonymously, and runs no machine. */
+const hostingOptions: VirtualServerOptions = { authorize: () => true, machines: () => undefined };
 
 /** A member of a `VirtualCluster`. */
 type Member<State, Command, Result> = VirtualMember<State, Command, Result>;

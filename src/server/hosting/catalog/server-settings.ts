@@ -60,8 +60,8 @@ export interface ServerSettings {
   readonly forgetAfterMs: number | null;
   /** How long an unvisited group without a command is retained. Default: as long as any other. */
   readonly forgetEmptyAfterMs?: number | undefined;
-  /** Whether the server stays the leader of its groups when it shuts down. If undefined, that depends on the group. */
-  readonly keepsVote: boolean | undefined;
+  /** Whether the server stays the leader of its groups when it shuts down. */
+  readonly keepsVote: boolean;
   readonly backups: BackupSettings | null;
   readonly logProblem: ProblemLog;
 }

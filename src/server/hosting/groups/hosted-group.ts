@@ -136,7 +136,7 @@ export class HostedGroup {
    */
   get staysWithServer(): boolean {
     const { settings, index } = this.#deps;
-    if (settings.keepsVote === false || !index.hasBackendGroup) return false;
+    if (!settings.keepsVote || !index.hasBackendGroup) return false;
     const dueSince = this.#replica()?.member.components.machine.dueSince ?? null;
     return settings.serverTime === true || dueSince !== null;
   }

@@ -308,18 +308,13 @@ export class HostedGroups {
     this.#context.deps.host.close();
   }
 
-  /**
-   * Transfers leadership as `close` does, but keeps the groups loaded.
-   * @param isHeld whether the backend has a group open. By default the server keeps it, so that the backend can write.
-   */
-  async handOver(isHeld: (group: GroupId) => boolean): Promise<void> {
-    const keepsHeld = this.#context.deps.settings.keepsVote !== false;
+  /** Transfers leadership as `close` does, but keeps the groups loaded. */
+  async handOver(): Promise<void> {
     const loaded = [...this.#slots.values()].flatMap(({ state }) => (state.kind === 'loaded' ? state.hosted : []));
-    const leaving = loaded.filter((hosted) => this.#mayHandOver(hosted) && !(keepsHeld && isHeld(hosted.group.id)));
-    await Promise.all(leaving.map((hosted) => hosted.yieldLeadership()));
+    await Promise.all(loaded.filter((hosted) => this.#mayHandOver(hosted)).map((hosted) => hosted.yieldLeadership()));
   }
 
-  #mayHandOver({ feeds, staysWithServer }: HostedGroup): boolean {
-    return !this.#context.deps.settings.keepsVote && !feeds.hasFeeds && !staysWithServer;
+  #mayHandOver({ feeds }: HostedGroup): boolean {
+    return !this.#context.deps.settings.keepsVote && !feeds.hasFeeds;
   }
 }

@@ -28,6 +28,7 @@ export type Counter = Group<number, null, number>;
 
 export interface GroupSetup {
   readonly hasServer?: boolean;
+  readonly keepsVote?: boolean;
   readonly hasAccessControl?: boolean;
   /** The duration of a browser's synced write to its log. */
   readonly diskMs?: number;
@@ -84,14 +85,14 @@ export class EvenGroup {
   readonly #webRtc: SimWebRtc;
   readonly #diskMs: number;
 
-  constructor(scheduler: Scheduler, { hasServer, hasAccessControl, diskMs = 0 }: GroupSetup) {
+  constructor(scheduler: Scheduler, { hasServer, hasAccessControl, diskMs = 0, keepsVote = true }: GroupSetup) {
     const network = new Network(scheduler, new NoJitter(0, 0));
     const plan = {
       closeAfterMs: 1000,
       forgetAfterMs: null,
       backupEveryMs: dayMs,
       backupsKept: 1,
-      keepsVote: undefined,
+      keepsVote,
     };
     const counter = {
       name: 'counter',

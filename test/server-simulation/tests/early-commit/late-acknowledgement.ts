@@ -80,9 +80,9 @@ export async function writeAfterRemoval(scheduler: Scheduler, { nextProposer, ki
   return raft.lastIndex >= (proposed.call.index ?? assert.fail());
 }
 
-/** Stops the server, and returns the count that the voting page reads without the server and the proposer. */
+/** Retires the server, and returns the count that the voting page reads without the server and the proposer. */
 export async function shutDown(scheduler: Scheduler): Promise<number> {
-  const world = new EvenGroup(scheduler, { hasServer: true });
+  const world = new EvenGroup(scheduler, { hasServer: true, keepsVote: false });
   const voter = await world.open({ earlyCommit: true });
   const learner = await world.open({ earlyCommit: true });
   voter.device.computer.offlineUntil = scheduler.now + delayMs;
