@@ -78,9 +78,9 @@ for (const isHosted of [false, true]) {
     followGuide(site);
     await site.deploy();
     await ann.reload();
-    const editorLink = await share(ann, 'Can edit', 'Replace the old link');
+    const editorLink = await share(ann, 'Can edit');
+    expect(editorLink).toBe(oldLink);
     const viewerLink = await share(ann, 'Can view', 'Create a link');
-    await expect((await visit(oldLink)).getByRole('alert')).toContainText(/link|invite/);
 
     const editor = await visit(editorLink);
     await add(editor, 'To do', 'Read');
@@ -95,11 +95,11 @@ for (const isHosted of [false, true]) {
     await expectNoLink(viewer, 'Can edit');
     await viewer.close();
 
-    // A member from before the roles stays one, although the link that it joined with is revoked.
+    // A member from before the roles stays one, and shares the same link.
     const back = await newTab(away.context(), ann.url());
     await add(back, 'To do', 'Rest');
     await expect(cards(ann, 'To do')).toHaveText(['Pack', 'Cook', 'Read', 'Rest']);
-    const newcomer = await visit(await share(back, 'Can edit', 'Create a link'));
+    const newcomer = await visit(await share(back, 'Can edit'));
     await expectNoLink(newcomer, 'Can view');
   });
 }

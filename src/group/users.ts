@@ -163,7 +163,8 @@ export interface Invites {
   linkFor(role: Role): string | null;
   /**
    * Creates an invite and returns its link as a URL fragment. Append it to `location.origin + location.pathname`. Only
-   * owners may call it.
+   * owners may call it. While the link from before the group had roles is valid, a link that would grant less than it
+   * does is refused with NOT_ALLOWED, unless it is for readers.
    */
   create(options?: NewInviteOptions): Promise<string>;
   /**

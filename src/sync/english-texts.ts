@@ -295,6 +295,8 @@ function englishTexts(noun: string): AllTexts {
     invitesEnded: `The invite links of this ${noun} have stopped working. Ask an owner to share new ones.`,
     noInvite: `This browser has no working link for inviting people to this ${noun}.`,
     createInvite: 'Create a link to share',
+    oldLinkMakesOwners: `Anyone who opens the old link to this ${noun} becomes an owner, and can remove you.`,
+    replaceOldLink: 'End the old link',
 
     unusedLink: ({ userMessage }) => userMessage,
     otherUsersLink: (name, ownName) =>

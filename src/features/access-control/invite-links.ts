@@ -47,7 +47,8 @@ export const openTo = (id: string, role: Role): InviteTerms => ({
 
 /**
  * Returns the invites that exist when access control is enabled: the editor and reader invites of a new group, or the
- * full and read-only links of an older one, plus an editor invite for each room.
+ * full and read-only links of an older one, plus an editor invite for each room. The log records their roles, and a
+ * group that an earlier release has upgraded has `owner` for its full link.
  */
 export async function firstInvites(
   { group, keys, rooms = [] }: GroupRecord,
@@ -62,7 +63,7 @@ export async function firstInvites(
   const readOnly = await readOnlyLinkKeys(credentials);
   return [
     ...named,
-    openTo(toBase64Url(credentials.writerPublicKey), 'owner'),
+    openTo(toBase64Url(credentials.writerPublicKey), 'editor'),
     openTo(toBase64Url(readOnly.publicKey), 'reader'),
   ];
 }
@@ -99,16 +100,30 @@ export class InviteLinks {
     if (keys?.cameBy) this.#joinedWith = await withId(group, keys.cameBy).catch(() => null);
   }
 
-  /** Whether the full link from before access control was enabled is still valid. It admits its holder as an owner. */
-  get isOldFullLinkOpen(): boolean {
+  /** The invite of the full link from before access control was enabled. Null if the group has always had roles. */
+  get #original(): Invite | null {
     const { credentials, table } = this.#init;
-    return table()?.invite(toBase64Url(credentials.writerPublicKey) as InviteId)?.endedBy === null;
+    return table()?.invite(toBase64Url(credentials.writerPublicKey) as InviteId) ?? null;
+  }
+
+  get isOldFullLinkOpen(): boolean {
+    return this.#original?.endedBy === null;
+  }
+
+  /**
+   * Returns whether a link with these terms would grant more than they say. Every link but a reader's contains the full
+   * secret, and so the old full link.
+   */
+  exposesOldFullLink({ role, uses, until }: Pick<InviteTerms, 'role' | 'uses' | 'until'>): boolean {
+    const original = this.#original;
+    if (original?.endedBy !== null || role === 'reader') return false;
+    return uses !== null || until !== null || (role !== 'owner' && role !== original.role);
   }
 
   #link(key: InviteKey, { role, uses, isForDevice }: LinkTerms): string {
     const { record, credentials } = this.#init;
     const { group, signaling } = record;
-    // The full secret without a key is the old full link, so a reader could strip the key and join as an owner.
+    // The full secret without a key is the old full link, so a reader could strip the key and join with its role.
     const hidesSecret = role === 'reader' && !isForDevice && this.isOldFullLinkOpen;
     const access = hidesSecret ? credentials.readOnlyAccess : record.access;
     return encodeInvite({ group, access, signaling, key, ...(uses !== null && { hasLimitedUses: true }) });
@@ -139,7 +154,7 @@ export class InviteLinks {
    * one that this browser joined with. Returns null if there is none, or if our own role is lower than `role`.
    */
   linkFor(role: Role): string | null {
-    const { isOpen } = this.#init;
+    const { isOpen, record, credentials } = this.#init;
     const table = this.#init.table();
     if (table === null || ranksBelow(this.#role, role)) return null;
     const held = [...(this.#joinedWith === null ? [] : byId([this.#joinedWith])), ...this.#created];
@@ -147,7 +162,12 @@ export class InviteLinks {
       const invite = table.invite(id);
       if (invite?.role === role && !invite.isForDevice && isOpen(invite)) return this.#link(key, invite);
     }
-    return null;
+    const isOriginal = role === 'editor' && this.#original?.role === role && this.isOldFullLinkOpen;
+    return isOriginal && this.#cameWithoutKey && credentials.kind === 'full' ? encodeInvite(record) : null;
+  }
+
+  get #cameWithoutKey(): boolean {
+    return (this.#init.record.keys?.cameBy ?? null) === null;
   }
 
   get #role(): Role | null {
@@ -157,7 +177,7 @@ export class InviteLinks {
 
   /**
    * The link for `Group.invite`: a valid editor invite if this browser holds one and may share it. Otherwise it falls
-   * back to the link that this browser joined with (which may be revoked or expired), to an owner's full link from
+   * back to the link that this browser joined with (which may be revoked or expired), to the full link from
    * before access control, or to `readOnlyInvite`.
    */
   get invite(): string {
@@ -166,11 +186,9 @@ export class InviteLinks {
     const joinedWithOwnRole = role !== null && role !== 'owner' && role !== 'server' ? this.#joinedAs(role) : null;
     const link = this.linkFor('editor') ?? joinedWithOwnRole ?? this.#joinedAs('editor');
     if (link !== null) return link;
-    // A browser that joined without an invite key shares the group's secret, but only while it has full rights.
-    const holdsSecret = (record.keys?.cameBy ?? null) === null;
-    return holdsSecret && (role === 'owner' || table()?.isEnabled !== true)
-      ? encodeInvite(record)
-      : this.readOnlyInvite;
+    // A browser that joined without an invite key shares the group's secret, unless that grants more than its own role.
+    const mayShare = table()?.isEnabled !== true || !ranksBelow(role, this.#original?.role ?? 'owner');
+    return this.#cameWithoutKey && mayShare ? encodeInvite(record) : this.readOnlyInvite;
   }
 
   /**

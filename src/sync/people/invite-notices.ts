@@ -1,4 +1,7 @@
-/** Hands an owner the invite links that replace ended ones, and offers one to an owner whose browser has none. */
+/**
+ * Hands an owner the invite links that replace ended ones, offers one to an owner whose browser has none, and offers to
+ * end an old link that admits owners.
+ */
 import type { OwnerFacts } from '../../group/personal-links.ts';
 import type { EndedInvite, Invite } from '../../group/users.ts';
 import type { SyncContext } from '../context.ts';
@@ -10,6 +13,9 @@ const isForPeople = ({ isForDevice, role }: Invite): boolean => !isForDevice && 
 
 const isShared = (invite: Invite): boolean =>
   isForPeople(invite) && invite.role !== 'owner' && invite.uses === null && invite.until === null;
+
+/** Only the start of access control creates invites without a creator. */
+const isOldOwnerLink = ({ role, by, endedBy }: Invite): boolean => role === 'owner' && by === null && endedBy === null;
 
 export class InviteNotices {
   readonly #context: SyncContext;
@@ -51,6 +57,8 @@ export class InviteNotices {
     const context = this.#context;
     const { group, texts } = context;
     if (group.me?.role !== 'owner') return [];
+    const oldLink = group.invites.list.find(isOldOwnerLink);
+    if (oldLink !== undefined) return this.#offerToEnd(oldLink);
     const newest = [...new Map(group.invites.list.filter(isShared).map((one) => [one.role, one])).values()];
     // An owner who has ended an invite may have closed the group deliberately, unless the limit did it for her.
     const deliberate = owners.filter((id) => !atDeviceLimit.includes(id));
@@ -63,5 +71,21 @@ export class InviteNotices {
       context.action(texts.dismiss, () => this.#reminders.write({ declinedInvite: invite.id })),
     ];
     return [{ id: `no-invite ${invite.id}`, kind: 'people', text: texts.noInvite, actions }];
+  }
+
+  #offerToEnd({ id }: Invite): SyncNotice[] {
+    const context = this.#context;
+    const { group, texts } = context;
+    if (this.#reminders.read().declinedInvite === id) return [];
+    // The new link contains the secret of the old one, which must therefore end first.
+    const replace = async (): Promise<void> => {
+      await group.invites.revoke(id);
+      this.#show(await group.invites.create({ role: 'editor' }));
+    };
+    const actions = [
+      context.action(texts.replaceOldLink, replace),
+      context.action(texts.dismiss, () => this.#reminders.write({ declinedInvite: id })),
+    ];
+    return [{ id: 'old-owner-link', kind: 'people', text: texts.oldLinkMakesOwners, actions }];
   }
 }

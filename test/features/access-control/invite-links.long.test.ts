@@ -113,6 +113,34 @@ describe('in a group that gets access control by an upgrade', () => {
     expect(await grantOf(browsers, owner.readOnlyInvite, controlled)).toBe('reader');
   });
 
+  test('invite admits editors, who can share it in turn', async () => {
+    const { browsers, owner } = await upgradable();
+    await browsers.outcome(owner.upgrade());
+    await browsers.until(() => owner.me !== null, 'access control to begin');
+    const editor = await visit(browsers, owner.invite, controlled);
+    expect(editor.me?.role).toBe('editor');
+    for (const { invite, invites } of [owner, editor]) {
+      expect([invite, invites.linkFor('editor')]).toEqual([owner.invite, owner.invite]);
+    }
+    await browsers.outcome(owner.users.setRole(editor.me?.id ?? expect.fail(), 'reader'));
+    await browsers.until(() => editor.me?.role === 'reader', 'the demotion');
+    expect([editor.invite, editor.invites.linkFor('editor')]).toEqual([editor.readOnlyInvite, null]);
+  });
+
+  test.each([{ uses: 1 }, { until: 4e12 }, { role: 'cook' }, { role: 'owner', uses: 1 }])(
+    'a link with %j is refused while it would contain the valid old link',
+    async (terms) => {
+      const { browsers, owner } = await upgradable();
+      await browsers.outcome(owner.upgrade());
+      await browsers.until(() => owner.me !== null, 'access control to begin');
+      await expect(browsers.outcome(owner.invites.create(terms))).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
+      const original = owner.invites.list.find(({ by, role }) => by === null && role !== 'reader') ?? expect.fail();
+      await browsers.outcome(owner.invites.revoke(original.id));
+      const { key: _key, ...withoutKey } = decodeInvite(await browsers.outcome(owner.invites.create(terms)));
+      expect(await grantOf(browsers, encodeInvite(withoutKey), controlled)).toBe('INVITE_ENDED');
+    },
+  );
+
   test('a new reader link does not contain the old full-access secret, and admits with its own invite key', async () => {
     const { browsers, owner } = await upgradable();
     await browsers.outcome(owner.upgrade());

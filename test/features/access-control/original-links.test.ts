@@ -38,17 +38,17 @@ async function returnBy(link: 'invite' | 'readOnlyInvite', revoked: readonly str
 }
 
 test('the read-only link admits a browser as a reader if its stored full link was revoked', async () => {
-  expect(await returnBy('readOnlyInvite', ['owner'])).toEqual({ code: 'RECOVERED', role: 'reader' });
+  expect(await returnBy('readOnlyInvite', ['editor'])).toEqual({ code: 'RECOVERED', role: 'reader' });
 });
 
 test('the read-only link does not downgrade a browser whose stored full link is valid', async () => {
-  expect(await returnBy('readOnlyInvite', [])).toEqual({ code: 'RECOVERED', role: 'owner' });
+  expect(await returnBy('readOnlyInvite', [])).toEqual({ code: 'RECOVERED', role: 'editor' });
 });
 
 test('a revoked full link does not admit a browser as a reader', async () => {
-  expect(await returnBy('invite', ['owner'])).toEqual({ code: 'REMOVED', role: null });
+  expect(await returnBy('invite', ['editor'])).toEqual({ code: 'REMOVED', role: null });
 });
 
 test('a browser is not admitted if both original links were revoked', async () => {
-  expect(await returnBy('readOnlyInvite', ['owner', 'reader'])).toEqual({ code: 'REMOVED', role: null });
+  expect(await returnBy('readOnlyInvite', ['editor', 'reader'])).toEqual({ code: 'REMOVED', role: null });
 });

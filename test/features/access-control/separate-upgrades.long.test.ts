@@ -83,7 +83,7 @@ test.each([false, true])(
     await browsers.until(() => isRunning(back), 'the browser to rejoin');
     await browsers.outcome(back.propose('after'));
     expect(textsOf(back)).toEqual(['before', 'only in 1', 'alone', 'after']);
-    expect(back.me?.role).toBe(isRevoked ? 'editor' : 'owner');
+    expect(back.me?.role).toBe('editor');
     expect([stopReasonOf(recovered), conflicts.get(recoverer)]).toEqual([null, undefined]);
   },
 );

@@ -64,7 +64,7 @@ test('P15 enabling access control makes all members owners, and old invites work
   const late = await join(2, invite);
   const reader = await join(3, readOnlyInvite);
   await browsers.until(() => isRunning(late) && isRunning(reader), 'the newcomers to be in');
-  expect([late.me?.role, reader.me?.role]).toEqual(['owner', 'reader']);
+  expect([late.me?.role, reader.me?.role]).toEqual(['editor', 'reader']);
   for (const { id } of first.invites.list) await browsers.outcome(first.invites.revoke(id));
   const tooLate = await join(4, invite);
   await browsers.until(() => stopReasonOf(tooLate) !== null, 'the refusal');
@@ -97,7 +97,7 @@ test('P15 a member that a recovery has left out before the upgrade returns by it
 });
 
 test.each([
-  ['invite', 'owner'],
+  ['invite', 'editor'],
   ['readOnlyInvite', 'reader'],
 ] as const)(
   'P15 a browser that joins by the %s while access control is being enabled becomes its %s',
@@ -126,6 +126,6 @@ test.each([
     expect(late.me?.role).toBe(role);
     expect(owner.users.list).toHaveLength(2);
     const written = await browsers.outcome(late.propose('after')).catch(() => null);
-    expect(written).toBe(role === 'owner' ? 3 : null);
+    expect(written).toBe(role === 'editor' ? 3 : null);
   },
 );

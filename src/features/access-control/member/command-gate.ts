@@ -61,7 +61,7 @@ function hasUnappliedCommand(raft: CommandGateInit['raft']): boolean {
 /**
  * Returns whether a command would enable access control without a voter or a connected server, because its proposer
  * does not know the current configuration. The group would lock out a voter that it needs in order to admit anyone, and
- * a server would rejoin by the original link, as an owner.
+ * a server would rejoin by the original link, with that link's role.
  */
 function isIncompleteBegin({ raft: { configuration }, peers }: CommandGateInit, bytes: Uint8Array): boolean {
   const operation = operationIn(bytes);
