@@ -80,3 +80,11 @@ test.each([['/api'], [['api']], [['/api/*']], [['/users/:id']], [['/?code']], [[
 test.each(['/', '/app', '/app/assets/'])('refuses to exclude %s, which holds the application', async (path) => {
   await expect(built({ base: '/app/', plugins: [offline({ exclude: [path] })] })).rejects.toThrow('cannot exclude');
 });
+
+test.each<[InlineConfig, string[]]>([
+  [{}, ['/api/', '/auth/', '/oauth/', '/login/', '/logout/']],
+  [{ base: '/auth/board/' }, ['/api/', '/oauth/', '/login/', '/logout/']],
+  [{ plugins: [offline({ exclude: [] })] }, []],
+])('leaves the usual paths of a backend to the network, unless they are its own: %#', async (config, paths) => {
+  expect((await built(config)).read('dist/service-worker.js')).toContain(`excludedPaths = ${JSON.stringify(paths)}`);
+});
