@@ -129,7 +129,7 @@ export const classroom: Measure = async (report, { isSmallest }) => {
     while (phones.length < size) {
       step(`more than ${phones.length} of ${size} phones to join`);
       const added = Array.from({ length: Math.min(atOnce, size - phones.length) }, async (_, i) => {
-        const host = await openNodeHost();
+        const host = await openNodeHost({ storage: 'memory' });
         atEnd(() => host.close());
         const phone = await host.join(classOptions.machine, invite, { ...classOptions, guest: true });
         new ClassMember(phone, { name: `Phone ${phones.length + i + 1}`, namedAt: Date.now() });

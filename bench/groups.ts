@@ -75,7 +75,7 @@ export const groups: Measure = async (report, { isSmallest }) => {
   let one: Rest | null = null;
   for (const count of isSmallest ? [1] : [1, 20, 100]) {
     const signaling = await createSignalingServer({ port: 0 });
-    const hosts = await Promise.all([1, 2, 3].map(() => openNodeHost()));
+    const hosts = await Promise.all([1, 2, 3].map(() => openNodeHost({ storage: 'memory' })));
     const rest = await restOf(hosts, signaling.url, count, isSmallest);
     one ??= rest;
     const figure = (name: string, part: keyof Rest, unit: string): void => {

@@ -132,7 +132,7 @@ test('a Node member and three tabs form a group, and a frozen tab is disconnecte
   lists,
 }) => {
   const { members } = await cluster({ members: 3, ...lists() });
-  const node = await joinGroup({ machine: list, invite: members[0].group?.invite ?? '' });
+  const node = await joinGroup({ storage: 'memory', machine: list, invite: members[0].group?.invite ?? '' });
   const committed = ['a', 'b', 'c', 'node'];
   try {
     for (const [i, member] of members.entries()) expect(await member.propose(member.name)).toBe(i + 1);

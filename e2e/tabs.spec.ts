@@ -109,7 +109,9 @@ test.describe('tabs without a signaling server', () => {
     const group = await cluster({ members: 1, isolation: 'none', ...lists({ member: 'tab', hasServer: false }) });
     const [first] = group.members;
     const invite = first.group?.invite ?? '';
-    await expect(joinGroup({ machine: list, invite })).rejects.toMatchObject({ code: 'NOT_SUPPORTED' });
+    await expect(joinGroup({ storage: 'memory', machine: list, invite })).rejects.toMatchObject({
+      code: 'NOT_SUPPORTED',
+    });
     const other = await openBeside(first);
     const refused = other.evaluate(
       (text) => flotilla.joinGroup({ ...options, tabLinks: false, invite: text }).then(() => 'joined', refusal),
@@ -132,7 +134,7 @@ test.describe('with a signaling server', () => {
           await flotilla.joinGroup({ ...options, tabLinks: false, invite: text });
         }, invite ?? ''),
     });
-    const node = await joinGroup({ machine: list, invite: apart.group?.invite ?? '' });
+    const node = await joinGroup({ storage: 'memory', machine: list, invite: apart.group?.invite ?? '' });
     const linksOf = async (member: ListMember): Promise<string[]> => Object.values(await kinds(member)).sort();
     const mixed = ['broadcast-channel', 'webrtc', 'webrtc'];
     try {

@@ -100,7 +100,7 @@ test('two tabs and a Node member form a group through a TURN server only @webrtc
     const invite = members[0].group?.invite ?? '';
     // Passes the same servers as a function, which is called when they are needed.
     const iceServers = () => Promise.resolve(turn.iceServers);
-    const node = await joinGroup({ ...options, iceServers, machine: list, invite });
+    const node = await joinGroup({ storage: 'memory', ...options, iceServers, machine: list, invite });
     try {
       expect(await node.propose('node')).toBe(3);
       for (const member of members) await expect.poll(() => member.state()).toEqual(['tab 0', 'tab 1', 'node']);

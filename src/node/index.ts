@@ -251,7 +251,7 @@ function useStore<Result>(options: NodeStoreOptions, action: (host: Host) => Pro
   return useHost(options, (host) => action((used = host))).finally(() => used && untilReleasedIfUnused(used));
 }
 
-type Store = Pick<NodeHostOptions, 'database' | 'directory'>;
+type Store = Pick<NodeHostOptions, 'database' | 'directory' | 'storage'>;
 
 const hostsOn = (store: Store): SharedHosts<NodeHostOptions> =>
   new SharedHosts<NodeHostOptions>({
@@ -262,9 +262,8 @@ const hostsOn = (store: Store): SharedHosts<NodeHostOptions> =>
 
 const ofDatabases = new WeakMap<Database, SharedHosts<NodeHostOptions>>();
 const ofDirectories = new Map<string, SharedHosts<NodeHostOptions>>();
-let hasWarned = false;
 
-function sharedHosts({ database, directory, storage }: NodeHostOptions): SharedHosts<NodeHostOptions> {
+function sharedHosts({ database, directory }: NodeHostOptions): SharedHosts<NodeHostOptions> {
   if (database !== undefined) {
     const hosts = ofDatabases.get(database) ?? hostsOn({ database });
     ofDatabases.set(database, hosts);
@@ -276,17 +275,10 @@ function sharedHosts({ database, directory, storage }: NodeHostOptions): SharedH
     ofDirectories.set(path, hosts);
     return hosts;
   }
-  if (storage === undefined && !hasWarned) {
-    hasWarned = true;
-    const message =
-      'flotilla: groups are lost when this process exits. Unless a server hosts them, pass a `directory` to ' +
-      "persist them. Pass `storage: 'memory'` to silence this warning";
-    process.emitWarning(message, { code: 'FLOTILLA_KEEPS_NOTHING' });
-  }
-  return hostsOn({});
+  return hostsOn({ storage: 'memory' });
 }
 
-/** Runs an action with the shared host for `directory` or `database`. With neither, the call gets its own host. */
+/** Runs an action with the shared host for `directory` or `database`. In memory, the call gets its own host. */
 const useHost = <Result>(options: NodeHostOptions, action: (host: Host) => Promise<Result>): Promise<Result> =>
   sharedHosts(options).use(options, action);
 

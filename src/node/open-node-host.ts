@@ -41,14 +41,13 @@ import { OpenSockets } from './open-sockets.ts';
 import { trackRelease } from './when-closed.ts';
 import { loadWebRtc } from './without-webrtc.ts';
 
-/** The storage and network options of a Node host. Set at most one of `directory`, `storage` and `database`. */
+/** The storage and network options of a Node host. Set exactly one of `directory`, `storage` and `database`. */
 export interface NodeHostOptions {
   /**
-   * The data directory for the host's identity and logs, created if necessary. Requires `classic-level`. Without
-   * `directory` or `database`, all data is lost when the process exits.
+   * The data directory for the host's identity and logs, created if necessary. Requires `classic-level`.
    */
   readonly directory?: string;
-  /** Explicitly chooses in-memory storage: nothing is persisted. */
+  /** Stores nothing, so the member's data is lost when the process exits. */
   readonly storage?: 'memory';
   /** An open database to use instead of `directory`. Only one host can use it at a time. Close it after its groups. */
   readonly database?: Database;
@@ -83,12 +82,18 @@ export const nodeValidators: Validators<NodeHostOptions> = {
 const readOptions = object<NodeHostOptions>(nodeValidators);
 
 /**
- * Checks that at most one of `directory`, `storage` and `database` is set, and returns the options.
+ * Checks that exactly one of `directory`, `storage` and `database` is set, and returns the options.
  * @throws RaftError INVALID_ARGUMENT
  */
 export function checkStore<Options extends NodeHostOptions>(options: Options): Options {
   const { directory, storage, database } = options;
-  if ([directory, storage, database].filter((option) => option !== undefined).length <= 1) return options;
+  const { length } = [directory, storage, database].filter((option) => option !== undefined);
+  if (length === 1) return options;
+  if (length === 0) {
+    throw invalid(
+      "pass a `directory` or a `database`, or `storage: 'memory'` if the data may be lost with the process",
+    );
+  }
   throw invalid("pass only one of `directory`, `database` and `storage: 'memory'`");
 }
 
@@ -102,7 +107,7 @@ const readListener = object<NodeHostListener>({ idle: validateFunction, closed: 
  * for invalid ICE servers, STORAGE_IN_USE if another host is using the database
  */
 export async function openNodeHost(
-  options: NodeHostOptions = {},
+  options: NodeHostOptions,
   listener: NodeHostListener = { idle: () => undefined },
 ): Promise<ProcessHost> {
   const read: NodeHostOptions = checkStore(readOptions(options));

@@ -24,7 +24,7 @@ const hosting = { database, iceServers: [], iceTransportPolicy: 'all' };
 const opening = { ...hosting, machine: list, presence: definePresence(), outbox: { maxCommands: 5 }, signal };
 const file = new Blob(['no store']);
 const { groups } = await new Tabs().gather(1);
-const closedHost = await flotilla.openNodeHost();
+const closedHost = await flotilla.openNodeHost({ storage: 'memory' });
 closedHost.close();
 
 const calls: Readonly<Record<string, Call>> = {

@@ -116,10 +116,9 @@ test('in Node, joinGroup resolves with a warning after 10 s without peers, unles
   await expect(patient).rejects.toMatchObject({ code: 'ABORTED' });
 });
 
-test('in Node, `directory` persists a group, and opening groups without any storage option warns once', async () => {
+test('in Node, `directory` persists a group, and a call without any storage option is refused', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-options-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
   const options = { machine: list, invite, immediate: true };
   const first = await node.joinGroup({ ...options, directory });
   const { memberId } = first;
@@ -137,11 +136,15 @@ test('in Node, `directory` persists a group, and opening groups without any stor
     if ('database' in twice) await twice.database.close();
   }
   (await node.joinGroup({ ...options, storage: 'memory' })).close();
-  expect(warn).not.toHaveBeenCalled();
-  for (let i = 0; i < 2; i++) (await node.joinGroup(options)).close();
-  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('groups are lost when this process exits'), {
-    code: 'FLOTILLA_KEEPS_NOTHING',
-  });
+  const signaling = 'wss://signaling.example';
+  for (const open of [
+    () => node.joinGroup(options),
+    () => node.createGroup({ machine: list, signaling }),
+    () => node.openRoom({ machine: list, signaling, name: 'a long name for a room' }),
+    () => node.openNodeHost({}),
+  ]) {
+    await expect(open()).rejects.toThrow('pass a `directory` or a `database`');
+  }
   // The database is closed with the last group.
   await vi.waitFor(async () => (await node.LevelDatabase.open(directory)).close(), { timeout: 30_000 });
 });

@@ -38,7 +38,7 @@ afterAll(async () => {
 
 test('I4 I5 when two processes run clones of one LevelDB directory, one rejoins under a new member id', async () => {
   const signaling = await createSignalingServer({ port: 0, host: '127.0.0.1' });
-  const host = await openNodeHost();
+  const host = await openNodeHost({ storage: 'memory' });
   try {
     const group = await host.create(list, signaling.url);
     const { members } = group;

@@ -57,7 +57,7 @@ test('a hosted group can commit after a server restart right after the last visi
   const data = freshDirectory();
   const server = await ServerProcess.start(data);
   const { port } = new URL(server.address);
-  const created = await openRoom({ machine: list, name: 'the school', signaling: server.signaling });
+  const created = await openRoom({ storage: 'memory', machine: list, name: 'the school', signaling: server.signaling });
   await untilLed(created);
   expect(await created.propose('monday')).toBe(1);
   created.close();
@@ -173,12 +173,12 @@ test('the server closes a group without visitors, and reopens it for the next vi
 test('a visitor who knows only the name of a room finds its group on the server', fullTier, async () => {
   const server = await ServerProcess.start(freshDirectory(), '--close-after', '0.5');
   const room = { machine: list, name: 'the kitchen', signaling: server.signaling };
-  const created = await openRoom(room);
+  const created = await openRoom({ ...room, storage: 'memory' });
   expect(await created.propose('milk')).toBe(1);
   await until(created, (status) => status.server?.isHosted === true);
   created.close();
   await server.untilOpen(0);
-  const joined = await openRoom(room);
+  const joined = await openRoom({ ...room, storage: 'memory' });
   onTestFinished(() => joined.close());
   expect(joined.id).toBe(created.id);
   expect(await joined.propose('bread')).toBe(2);

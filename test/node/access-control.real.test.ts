@@ -32,7 +32,7 @@ afterAll(async () => {
 });
 
 async function open(): Promise<Host> {
-  const host = await openNodeHost({ iceServers: [] });
+  const host = await openNodeHost({ storage: 'memory', iceServers: [] });
   hosts.push(host);
   return host;
 }

@@ -13,7 +13,7 @@ async function startServer(port = 0): ReturnType<typeof createSignalingServer> {
 }
 
 async function create(signaling: string): Promise<List> {
-  const group = await (await openNodeHost()).create(list, signaling);
+  const group = await (await openNodeHost({ storage: 'memory' })).create(list, signaling);
   onTestFinished(() => group.close());
   return group;
 }

@@ -24,7 +24,7 @@ test('invalid ICE servers are refused at once', async () => {
     { urls: ['stun:one.example', 'turn:turn.example?transport=tcp', 'turns:turn.example'], ...secret },
   ];
   for (const server of invalid) {
-    await expect(openNodeHost({ iceServers: [server] })).rejects.toMatchObject({
+    await expect(openNodeHost({ storage: 'memory', iceServers: [server] })).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
       message: expect.stringContaining('turn:HOST:PORT') as string,
     });
@@ -35,7 +35,7 @@ test('invalid ICE servers are refused at once', async () => {
     'turns:[2001:db8::1]:443',
     'stun:one.example',
   ];
-  const host = await openNodeHost({ iceServers: [{ urls: valid, ...secret }] });
+  const host = await openNodeHost({ storage: 'memory', iceServers: [{ urls: valid, ...secret }] });
   host.close();
 });
 

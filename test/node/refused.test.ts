@@ -31,7 +31,7 @@ function until(group: List, holds: (status: GroupStatus) => boolean): Promise<vo
 
 /** Creates a single-member group, and waits until it is connected to the signaling server. */
 async function found(signaling: string): Promise<List> {
-  const group = opened(await (await openNodeHost()).create(list, signaling));
+  const group = opened(await (await openNodeHost({ storage: 'memory' })).create(list, signaling));
   await until(group, (status) => status.signaling === 'connected');
   return group;
 }

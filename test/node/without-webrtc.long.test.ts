@@ -103,7 +103,7 @@ test('a host finds the server in the stored record', async () => {
 
 test('every way to open a group with plain signaling names the missing package, and stores nothing', async () => {
   const database = new MemoryDatabase(await makeIdentity());
-  const local = await closedLater(await openNodeHost()).create(machine, null);
+  const local = await closedLater(await openNodeHost({ storage: 'memory' })).create(machine, null);
   const invite = encodeInvite({ ...decodeInvite(local.invite), signaling });
   const options = { machine, database, signaling };
   await expect(createGroup(options)).rejects.toMatchObject(missing);

@@ -107,7 +107,7 @@ test('a room logs no name, password, TURN credential or secret part of its addre
   giveUp.abort(new Error('MARKER-abort'));
   await expect(waiting).rejects.toMatchObject({ code: 'ABORTED' });
 
-  const host = await openNodeHost({ logger, iceServers });
+  const host = await openNodeHost({ storage: 'memory', logger, iceServers });
   onTestFinished(() => host.close());
   const { id } = await host.create(machine, signaling);
   await logged({ event: 'signaling.failed', group: id, origin });

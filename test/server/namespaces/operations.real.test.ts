@@ -72,7 +72,12 @@ test('the room of a deleted group gets a new group, even while a page has the ol
   const directory = temporaryFolder();
   const { flotilla } = await mount({ ...quick, backup: { directory } });
   const open = async (): Promise<List> => {
-    const group = await openRoom({ machine: list, name: 'the kitchen', signaling: signalingOf(flotilla.address('a')) });
+    const group = await openRoom({
+      storage: 'memory',
+      machine: list,
+      name: 'the kitchen',
+      signaling: signalingOf(flotilla.address('a')),
+    });
     onTestFinished(() => group.close());
     await until(group, ({ server, member }) => server?.isHosted === true && member.role === 'follower');
     await group.propose('milk');
