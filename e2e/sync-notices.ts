@@ -64,6 +64,7 @@ export const everyKind: PlainStatus = statusOf(
   missing,
   { ...notice('error', 'Enter a name.', { label: texts.ok }), quote: 'Two seats' },
   { ...notice('unstored', texts.unstored), quote: 'Eva Novak' },
+  notice('address', texts.lastGroupGone, { label: texts.dismiss }),
   notice('update', texts.available, { label: texts.reload, tone: 'primary' }),
   notice('size', texts.size(85)),
   notice('clock', texts.wrongClock(7_200_000), { label: texts.dismiss }),

@@ -16,7 +16,7 @@ test('the README example follows a pasted link, Back, and a link to a heading', 
   const friend = await openTab(`${demo}hello.html`);
   await expect(friend.locator('output')).toHaveText('0');
   await friend.getByRole('button').click();
-  const page = await openTab(`${demo}hello.html`);
+  const page = await openTab(`${demo}hello.html#flotilla=new`);
   const count = page.locator('output');
   await expect(count).toHaveText('0');
 
@@ -55,8 +55,10 @@ test('openFromUrl shares the fragment and the history with a router', async ({ p
     expect(await open(page)).toBe(id);
   });
 
-  await page.goto(address);
+  await page.goto('about:blank');
+  await page.goto(`${address}#/board?flotilla=new&sort=name`);
   expect(await open(page)).not.toBe(id);
+  await expect(page).toHaveURL(/#\/board\?flotilla=2\.[\w.-]+&sort=name$/);
 });
 
 test('a shared link to a heading scrolls there, also if the page renders it later', async ({ page, harness }) => {
@@ -68,22 +70,6 @@ test('a shared link to a heading scrolls there, also if the page renders it late
   await open(page);
   await page.evaluate(() => (document.body.innerHTML = '<p style="height: 3000px"></p><h2 id="règles">Rules</h2>'));
   await expect(page.getByRole('heading')).toBeInViewport();
-});
-
-test('closing the group, clearing the fragment and reloading gives a new group', async ({ page, harness }) => {
-  await page.goto(`${harness}library.html?{}`);
-  const loaded = page.waitForEvent('load');
-  const id = await page.evaluate(async () => {
-    const group = await flotilla.openFromUrl(options);
-    setTimeout(() => {
-      group.close();
-      location.hash = '';
-      location.reload();
-    });
-    return group.id;
-  });
-  await loaded;
-  expect(await open(page)).not.toBe(id);
 });
 
 test('the invite waits for a navigation that a router has intercepted', async ({ page, harness }) => {
@@ -98,7 +84,7 @@ test('the invite waits for a navigation that a router has intercepted', async ({
 });
 
 for (const origin of ['the same', 'another']) {
-  test(`a frame in a page of ${origin} origin keeps its group until a link to the bare address @long`, async ({
+  test(`a frame in a page of ${origin} origin keeps its group until a link to a new one @long`, async ({
     page,
     harness,
   }) => {
@@ -114,7 +100,9 @@ for (const origin of ['the same', 'another']) {
     await page.reload();
     expect(await openInFrame(embed)).toBe(id);
     const followLink = async () => page.frames()[1]?.evaluate((bare) => location.assign(bare), address);
-    expect(await openInFrame(followLink)).not.toBe(id);
+    expect(await openInFrame(followLink)).toBe(id);
+    await page.frames()[1]?.goto('about:blank');
+    expect(await openInFrame(async () => page.frames()[1]?.goto(`${address}#flotilla=new`))).not.toBe(id);
   });
 }
 

@@ -21,6 +21,7 @@ import { systemClock } from '../system-clock.ts';
 import { isWorker } from '../transport/transport.ts';
 import { pagePlaces } from './page-places.ts';
 import { discardInvites } from './pending-invites.ts';
+import { forgetAllAddresses } from './remembered-group.ts';
 import { isCurrentListener, signOutName } from './sign-out-listener.ts';
 import {
   type Answers,
@@ -93,6 +94,7 @@ async function stopUntil(signOut: SignOut, granted: Promise<unknown>): Promise<A
 /** Also covers the groups that are not stored: those in memory, and those of an interrupted call. */
 async function deleteFromPage(): Promise<void> {
   discardInvites();
+  forgetAllAddresses();
   const named = originStorage.keys().map((key) => /^flotilla\.[a-z-]+\.(.+)/.exec(key)?.[1]);
   for (const group of new Set(named.filter(isGroupId))) await deleteInPage(pagePlaces, 'signOut', group);
 }

@@ -2,6 +2,7 @@
 import type { PagePlaces } from '../host/platform.ts';
 import { deleteDrafts, type DraftPlaces, memoryErasers, passDrafts, textStorage } from './kept-text.ts';
 import { discardInvitesOf } from './pending-invites.ts';
+import { forgetAtAddresses } from './remembered-group.ts';
 import { unloadTimes } from './unload-times.ts';
 
 const draftPlaces: DraftPlaces = {
@@ -19,4 +20,5 @@ export const pagePlaces: PagePlaces = {
   passDrafts: (group, next, seemsLast) => passDrafts(draftPlaces, group, next, seemsLast),
   idleTime: (group) => unloadTimes.delete(group),
   pendingInvite: (group) => discardInvitesOf({ group, serverKey: null }),
+  lastAtAddress: forgetAtAddresses,
 };

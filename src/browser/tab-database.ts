@@ -34,6 +34,17 @@ const nameOf = (number: number): string => `${databasePrefix}${number}`;
 /** The frames of a tab share its `sessionStorage`, so a frame with a name has a key of its own. */
 const rememberedKey = (): string => (isFrame() && scope.name ? `${tabKey}.${scope.name}` : tabKey);
 
+/** The number of the database that this page has locked. */
+let current: number | null = null;
+let preferred: number | null = null;
+
+export const currentTabDatabase = (): number | null => current;
+
+/** Names the database that `takeDatabase` tries before all others, because it has the group that the page wants. */
+export function preferTabDatabase(number: number | null): void {
+  preferred = number;
+}
+
 export interface LockedDatabase {
   readonly name: string;
   readonly lock: StoreLock;
@@ -60,6 +71,11 @@ export async function takeDatabase(lost: (reason: RaftError) => void): Promise<L
 async function lockFirstFree(): Promise<LockedDatabase> {
   const key = rememberedKey();
   await renewReservations();
+  const wanted = preferred;
+  if (wanted !== null && !isOfAnotherFrame(wanted, key)) {
+    const database = await take(wanted, key, { ifAvailable: true });
+    if (database !== null) return database;
+  }
   // Before 0.5, a frame used the tab's key.
   const remembered = readNumber(tabStorage, key) ?? readNumber(tabStorage, tabKey);
   if (remembered !== null) {
@@ -111,7 +127,9 @@ async function take(number: number, key: string, options: LockOptions): Promise<
   const name = nameOf(number);
   let isTaken = false;
   const released = (): void => {
-    if (isTaken) originStorage.set(closedLastKey, String(number));
+    if (!isTaken) return;
+    originStorage.set(closedLastKey, String(number));
+    current = null;
   };
   const lock = await requestLock(navigator.locks, tabDatabaseLock(name), options, () => released);
   if (lock === null) return null;
@@ -121,6 +139,7 @@ async function take(number: number, key: string, options: LockOptions): Promise<
     return null;
   }
   isTaken = true;
+  current = number;
   if (readNumber(tabStorage, key) !== number) tabStorage.set(key, String(number));
   if (isFrame()) await reserve(name);
   return { name, lock };

@@ -70,6 +70,7 @@ function pageSteps(
     drafts: () => page?.drafts(group, kind),
     idleTime: () => page?.idleTime(group),
     pendingInvite: () => page?.pendingInvite(group),
+    lastAtAddress: () => page?.lastAtAddress(group, kind),
   };
 }
 

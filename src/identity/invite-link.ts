@@ -13,6 +13,11 @@ const delimitedInvite = /(?:([#?&])|%(?:25)*(?:23|26|3f))?flotilla(?:=|%(?:25)*3
 /** Returns the `flotilla=...` part of a text. */
 export const inviteField = (text: string): string | undefined => invitePattern.exec(text)?.[0];
 
+/** Stands in the place of an invite, and asks `openFromUrl` for a new group. */
+export const newGroupFragment = '#flotilla=new';
+
+export const isNewGroupLink = (fragment: string): boolean => inviteField(fragment) === newGroupFragment.slice(1);
+
 /** Returns a fragment with the page's own part of `fragment`, and with `invite` in place of any other. */
 export function withInvite(fragment: string, invite: string): string {
   const field = invite.slice(1);

@@ -84,7 +84,7 @@ export interface LinkOutlets {
   /** Resolves with false if the user cancels. Absent without the Web Share API. */
   readonly share?: (address: string) => Promise<boolean>;
   download(name: string, content: string | Blob): void;
-  /** Returns what opens this page without its invite in a new tab; null unless its address has that of `group`. */
+  /** Returns what opens this page with a new group in a new tab; null unless its address has that of `group`. */
   newGroup(group: GroupId): (() => void) | null;
 }
 

@@ -17,6 +17,7 @@ import { PeopleNotices } from './people/people-notices.ts';
 import { UnusedLink } from './people/unused-link.ts';
 import { SizeWatch } from './size-watch.ts';
 import { type StatusSource, StatusStore } from './status-store.ts';
+import { successorNotices } from './successor-notice.ts';
 import type { UnsavedCounts } from './texts.ts';
 import type { Draft, SubmitOptions, Submitted, SyncNotice, SyncStatus, SyncTracker } from './types.ts';
 import { createUpdates } from './updates.ts';
@@ -172,7 +173,7 @@ class Tracker implements StatusSource {
       this.#unusedLink,
     ];
     // `concat` copies a long list as a block, which `flatMap` does not.
-    const notices = [line, ...outdatedPeerNotices(this.#context)].concat(
+    const notices = [line, ...successorNotices(this.#context), ...outdatedPeerNotices(this.#context)].concat(
       ...parts.map((part) => part.notices()),
       this.#people?.notices() ?? [],
     );

@@ -171,6 +171,8 @@ test.each([
   expect(secretPlaces()).toEqual(places);
 });
 
+const request = { machine: 'list', preload: () => undefined };
+
 /** Opens the page's group, and resolves with the link that has joined it. */
 async function openPageGroup(whileOpen?: () => void): Promise<string | undefined> {
   const stops: ((reason: RaftError) => void)[] = [];
@@ -178,10 +180,12 @@ async function openPageGroup(whileOpen?: () => void): Promise<string | undefined
     id: invite.group,
     invite: encodeInvite(invite),
     barrier: () => new Promise(() => undefined),
+    control: { whenLoaded: () => new Promise(() => undefined) },
+    status: () => ({ member: { durability: 'strict' } }),
     on: (_: string, stop: (reason: RaftError) => void) => stops.push(stop),
   };
   const open = (link?: string) => Promise.resolve({ ...group, link });
-  const { link } = await openByUrl({ create: open, open: () => open(), join: open });
+  const { link } = await openByUrl({ ...request, create: open, open: () => open(), join: open });
   whileOpen?.();
   for (const stop of stops) stop(new RaftError('CLOSED', 'closed'));
   return link;
@@ -231,6 +235,6 @@ test('`openFromUrl` holds a pasted personal link, and leaves no invite in the ad
 test('`openFromUrl` deletes a personal link that the user has declined', async () => {
   follow(personal);
   const decline = () => Promise.reject(new RaftError('ABORTED', 'declined'));
-  await expect(openByUrl({ create: decline, open: decline, join: decline })).rejects.toThrow('declined');
+  await expect(openByUrl({ ...request, create: decline, open: decline, join: decline })).rejects.toThrow('declined');
   expect(secretPlaces()).toEqual([]);
 });

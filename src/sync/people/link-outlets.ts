@@ -1,5 +1,5 @@
 /** The ways in which a link leaves a page. Each needs a fresh user gesture, so none awaits anything before it. */
-import { inviteField, inviteLink, withoutInvite } from '../../identity/invite-link.ts';
+import { inviteField, inviteLink, newGroupFragment, withInvite } from '../../identity/invite-link.ts';
 import type { Clock } from '../../clock.ts';
 import type { LinkOutlets } from '../environment.ts';
 
@@ -29,8 +29,8 @@ export function pageOutlets(clock: Clock): LinkOutlets {
     },
     newGroup(group) {
       if (inviteField(location.hash)?.includes(group) !== true) return null;
-      // In this tab, the address of the old group would be gone, and a router's fragment would load no page.
-      return () => void open(withoutInvite(location.href), '_blank', 'noopener');
+      // This tab keeps the old group's link, which the bare address then does not open.
+      return () => void open(new URL(withInvite(location.hash, newGroupFragment), location.href), '_blank', 'noopener');
     },
   };
 }

@@ -12,6 +12,7 @@ const knownKinds = [
   'status',
   'error',
   'unstored',
+  'address',
   'update',
   'size',
   'clock',
