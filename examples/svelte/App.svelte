@@ -19,3 +19,4 @@
   <Films submit={sync.current.submit} blocked={sync.current.state === 'blocked'} />
 {/if}
 <div {@attach sync.current.show}></div>
+<p><a href="#flotilla=new">New poll</a></p>

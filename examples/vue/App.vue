@@ -18,4 +18,5 @@ const sync = useSyncStatus(opened, {
 <template>
   <Films v-if="opened.status === 'open' && !opened.stopped" :submit="sync.submit" :blocked="sync.state === 'blocked'" />
   <div :ref="sync.show" />
+  <p><a href="#flotilla=new">New poll</a></p>
 </template>
