@@ -37,9 +37,9 @@ async function add(page: Page, text: string): Promise<void> {
   await page.getByRole('button', { name: 'Add' }).click();
 }
 
-async function share(address: string, ann: Page, ben: Page): Promise<void> {
+async function share(address: string, ann: Page, ben: Page, { asksFirst = false } = {}): Promise<void> {
   await ann.goto(address);
-  await ann.getByRole('button', { name: 'Start a new list' }).click();
+  if (asksFirst) await ann.getByRole('button', { name: 'Start a new list' }).click();
   await expect(ann).toHaveURL(/#flotilla=/);
   await add(ann, 'milk');
   await ben.goto(ann.url());
@@ -114,10 +114,9 @@ test('the tutorial leads from an empty folder to a Worker with TLS and TURN @lon
     writeFileSync(path, reducer);
 
     const late = await visitor();
-    // A visit without an invite creates nothing, and a link that is pasted into that tab still opens.
+    // A link that is pasted into a tab with a list of its own still opens.
     await late.goto(`${address}/boards/7`);
-    await expect(late.getByRole('button', { name: 'Start a new list' })).toBeVisible();
-    expect(await late.evaluate(() => indexedDB.databases())).toEqual([]);
+    await expect(late).toHaveURL(/boards\/7#flotilla=/);
     await late.goto(link);
     await expect(late.locator('#status')).toContainText('waiting for someone');
     await late.goto('about:blank');
@@ -253,9 +252,6 @@ test("flotilla/playwright tests the tutorial's site against its default Worker @
   const group = await cluster({
     members: 2,
     url,
-    async enter(page, { invite }) {
-      if (invite === null) await page.getByRole('button', { name: 'Start a new list' }).click();
-    },
   });
   const [ann, ben] = group.members;
   await add(ben.page, 'milk');
@@ -302,7 +298,7 @@ test('a list from a released signaling Worker is hosted after three lines and on
   await deploy();
   const ann = await visitor();
   const ben = await visitor();
-  await share(site, ann, ben);
+  await share(site, ann, ben, { asksFirst: true });
   const link = ann.url();
 
   await test.step('the last leaver writes alone', async () => {
@@ -375,7 +371,6 @@ test('the template of the signaling Worker shares its counter at a route @long',
   const ann = await visitor();
   const ben = await visitor();
   await ann.goto(`http://localhost:${port}/boards/7`);
-  await ann.getByRole('button', { name: 'Start' }).click();
   await ann.getByRole('button', { name: '+1' }).click();
   await ben.goto(ann.url());
   await ben.getByRole('button', { name: '+1' }).click();
