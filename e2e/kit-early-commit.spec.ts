@@ -17,7 +17,7 @@ for (const earlyCommit of [true, false]) {
   test(`the built-in page follows \`earlyCommit: ${earlyCommit}\`, and \`toAgree\` waits for the leader @long`, async ({
     cluster,
   }) => {
-    const group = await cluster({ members: 2, ...(earlyCommit && { earlyCommit }) });
+    const group = await cluster({ members: 2, ...(!earlyCommit && { earlyCommit }) });
     const [a, b] = group.members;
     await group.slow(a, b, 200);
     await b.propose(put(1));
@@ -69,7 +69,7 @@ for (const [where, options] of [
   ['with a server', { server: true }],
 ] as const) {
   test(`R28 a history with early commits is linearizable under random faults, ${where} @long`, async ({ cluster }) => {
-    const group = await cluster({ ...options, earlyCommit: true, snapshotEntries: 50 });
+    const group = await cluster({ ...options, snapshotEntries: 50 });
     const before = await earlyCommitsOf(group);
     const print = (line: string): boolean => process.stdout.write(`${line}\n`);
     const { history, faults, operations } = await runChaos(group, { durationMs: 30_000, print });

@@ -25,7 +25,7 @@ export interface EffectiveOptions {
   readonly minDurableCopies: number;
   /** Whether this member declines a vote. */
   readonly guest: boolean;
-  /** Whether this member asks for results in one round trip. */
+  /** Whether this member asks for results in one round trip. By default it gets none beside a backend. */
   readonly earlyCommit: boolean;
   /** Whether this member was opened with compression, which a link uses only if both ends have it. */
   readonly compression: boolean;

@@ -31,7 +31,7 @@ export function effectiveOptions(
     outbox: outbox !== null && { maxCommands: outbox.maxPending, maxBytes: outbox.maxPendingBytes },
     minDurableCopies: disks.required,
     guest: given.guest === true,
-    earlyCommit: given.earlyCommit === true,
+    earlyCommit: given.earlyCommit !== false,
     compression: given.compression === true,
   };
 }

@@ -73,7 +73,7 @@ async function openAsking(target: Target, options: Options = {}) {
     host.close();
     return database.close();
   });
-  const group = await enter(host, defineMachine, target, { ...options, earlyCommit: true });
+  const group = await enter(host, defineMachine, target, { earlyCommit: true, ...options });
   const early = new EarlyCommits();
   group.on('trace', early.observe);
   const disturb = (faults: typeof faultsTo): void => {
@@ -173,9 +173,17 @@ describe('the previous release', () => {
     expect(members.some(({ early }) => early.offers > 0)).toBe(true);
   });
 
+  test('as a server, makes no offer to a member without the option, because its backend may read `state`', async () => {
+    const server = await ServerProcess.startWith(releasedCli, freshDirectory());
+    const { group, early } = await openAsking(server.signaling, { earlyCommit: undefined });
+    await expect.poll(() => group.status().member.role, patiently).toBe('follower');
+    await writeAndRead(group, await openReleased(group));
+    expect(early.offers).toBe(0);
+  });
+
   test("follows today's server, and reads each command that another member has committed early", async () => {
     const server = await ServerProcess.start(freshDirectory());
-    const creator = await openAsking(server.signaling);
+    const creator = await openAsking(server.signaling, { earlyCommit: undefined });
     await expect.poll(() => creator.group.status().member.role, patiently).toBe('follower');
     const second = await openAsking(creator.group);
     const old = await openReleased(creator.group);

@@ -1,4 +1,4 @@
-/** Decides which pages of a run have the option `earlyCommit`, and counts the results that it has brought forward. */
+/** Decides the option `earlyCommit` of each page of a run, and counts the results that it has brought forward. */
 import type { Member } from '../../src/member/member.ts';
 import { Dice } from '../../toolkit/world/dice.ts';
 import type { Report } from './report.ts';
@@ -7,22 +7,28 @@ type AnyMember = Pick<Member<unknown, never, unknown>, 'id' | 'role' | 'configur
 
 export class EarlyCommitMix {
   readonly #dice: Dice;
+  readonly #explicitDice: Dice;
   readonly #report: Report;
-  /** The share of the further pages that have the option. Some runs have none, as a group of released programs. */
+  /** The share of the further pages that do not turn the option off. */
   share: number;
+  /** The share of those that pass `true`, and so commit early beside a backend too. The others pass nothing. */
+  explicitShare = 0.3;
 
   constructor(seed: number, report: Report) {
     this.#dice = new Dice(seed, 56);
+    this.#explicitDice = new Dice(seed, 156);
     this.#report = report;
     this.share = this.#dice.pick([0, 0.5, 0.5, 0.5, 1]);
   }
 
   /** Draws the option of a page. The tabs of a browser can differ, and so can a page and its reload. */
-  draw(page: string): boolean {
+  draw(page: string): boolean | undefined {
     const earlyCommit = this.#dice.chance(this.share);
     this.#report.count(`page ${earlyCommit ? 'with' : 'without'} earlyCommit`);
-    if (earlyCommit) this.#report.tell(`${page} has earlyCommit`);
-    return earlyCommit;
+    if (!earlyCommit) return false;
+    const isExplicit = this.#explicitDice.chance(this.explicitShare);
+    this.#report.tell(`${page} has earlyCommit${isExplicit ? '' : ' by default'}`);
+    return isExplicit ? true : undefined;
   }
 
   /**

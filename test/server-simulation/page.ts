@@ -72,7 +72,7 @@ export class Page {
   readonly process: SimProcess;
   readonly build: Build;
   readonly loadedAt: number;
-  readonly #earlyCommit: boolean;
+  readonly #earlyCommit: boolean | undefined;
   readonly #stage: PageContext;
   readonly #visitor: Visitor;
   readonly #tab: Tab;

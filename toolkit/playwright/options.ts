@@ -63,7 +63,7 @@ export interface ClusterOptions<State, Command, Result, Count extends number = n
   readonly machine?: MachineDefinition<State, Command, Result>;
   /** Whether the built-in page uses an outbox, so that pending commands survive a reload. Default: false. */
   readonly outbox?: boolean;
-  /** Whether the built-in page opens its group with `earlyCommit: true`. Default: false. */
+  /** The `earlyCommit` with which the built-in page opens its group. By default it passes none. */
   readonly earlyCommit?: boolean;
   /** The number of log entries after which the built-in page takes a snapshot. */
   readonly snapshotEntries?: number;
@@ -160,7 +160,7 @@ export function inMemoryWarnings(call: string, options: object): string[] {
  * @throws RaftError INVALID_ARGUMENT if the URL is relative and there is no `baseUrl`
  */
 export function applicationUrl(
-  { url, outbox = false, earlyCommit = false, snapshotEntries, voterPolicy }: ClusterOptions<never, never, never>,
+  { url, outbox = false, earlyCommit, snapshotEntries, voterPolicy }: ClusterOptions<never, never, never>,
   builtIn: string,
   baseUrl: string | undefined,
   to: PageAddress,
@@ -174,7 +174,7 @@ export function applicationUrl(
     if (to.server !== undefined) address.searchParams.set('server', to.server);
     if (voterPolicy !== undefined) address.searchParams.set('autopilot', JSON.stringify(voterPolicy));
     if (outbox) address.searchParams.set('outbox', '');
-    if (earlyCommit) address.searchParams.set('earlyCommit', '');
+    if (earlyCommit !== undefined) address.searchParams.set('earlyCommit', String(earlyCommit));
     if (snapshotEntries !== undefined) address.searchParams.set('snapshotEntries', String(snapshotEntries));
   }
   return address;

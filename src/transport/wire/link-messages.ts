@@ -32,6 +32,8 @@ export type LinkMessage =
       readonly isGuest?: true | undefined;
       /** Whether the sender asks the leader for commit offers (R28). */
       readonly asksForOffers?: true | undefined;
+      /** Whether it asks for them only while no backend has the group open. */
+      readonly asksUnlessBackend?: true | undefined;
     } & AdmissionClaim)
   /**
    * Grants admission, so the receiver may now send frames of the group. `point` is the latest incarnation id and commit

@@ -25,7 +25,7 @@ export interface ClubPageInit {
     readonly server?: string;
     readonly signaling?: string;
     readonly outbox: boolean;
-    readonly earlyCommit: boolean;
+    readonly earlyCommit: boolean | undefined;
   };
 }
 

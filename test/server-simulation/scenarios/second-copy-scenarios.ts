@@ -35,6 +35,7 @@ async function twoPages(stage: Stage, site: Site, earlyCommit: boolean): Promise
   await scheduler.sleep(10_000);
   for (const page of stage.pagesOf(site).slice(1)) stage.close(page, 'leaves');
   stage.earlyCommits.share = earlyCommit ? 1 : 0;
+  stage.earlyCommits.explicitShare = 1;
   for (const page of stage.pagesOf(site)) stage.reload(page);
   await waitFor(stage, 'a page votes', () => findVoter() !== undefined);
   if (site.accounts === null) stage.open(site, await stage.newBrowser(), site.entrance?.link ?? null);

@@ -73,17 +73,20 @@ describe('among browsers', () => {
     for (const { seen } of times) expect(Math.min(...seen)).toBe(seen[0]);
   });
 
-  test.each([true, false])('R28 a page without the option follows a leader with earlyCommit: %s', async (ofLeader) => {
-    const times = await play('timeCommands', { options: [ofLeader, true, false] });
-    const [, asking, other] = times;
-    expect(kindsOf(times)).toBe('leader voter voter');
-    expectWithin(asking?.result, 80);
-    expect(other?.result).toBe(160);
-    for (const { seen, staleReads } of times) {
-      expect(seen[2]).toBeGreaterThan(seen[0] ?? Infinity);
-      expect(staleReads).toBe(0);
-    }
-  });
+  test.each([true, false])(
+    'R28 a page with `earlyCommit: false` follows a leader with earlyCommit: %s',
+    async (ofLeader) => {
+      const times = await play('timeCommands', { options: [ofLeader, true, false] });
+      const [, asking, other] = times;
+      expect(kindsOf(times)).toBe('leader voter voter');
+      expectWithin(asking?.result, 80);
+      expect(other?.result).toBe(160);
+      for (const { seen, staleReads } of times) {
+        expect(seen[2]).toBeGreaterThan(seen[0] ?? Infinity);
+        expect(staleReads).toBe(0);
+      }
+    },
+  );
 });
 
 describe.each(someOf([true, false]))('with a server, and access control: %s', (hasAccessControl) => {
@@ -99,7 +102,7 @@ describe.each(someOf([true, false]))('with a server, and access control: %s', (h
     }
   });
 
-  test('W9 a page without the option waits for the commit notification', async () => {
+  test('W9 a page with `earlyCommit: false` waits for the commit notification', async () => {
     const times = await play('timeCommands', { options: [false, true, false], hasServer: true, hasAccessControl });
     expect(times.map(({ result }) => Math.round(result))).toEqual([160, 80, 160]);
     expect(times.map(({ staleReads }) => staleReads)).toEqual([0, 0, 0]);
@@ -109,21 +112,21 @@ describe.each(someOf([true, false]))('with a server, and access control: %s', (h
     play('timeBesideFrozenVoter', { ...setup, hasAccessControl });
 
   test('W9 a frozen voter does not delay a page with the option', async () => {
-    expectWithin(await besideFrozenVoter({ proposer: { earlyCommit: true } }), 80);
+    expectWithin(await besideFrozenVoter({ proposer: {} }), 80);
   });
 
   test("W9 a page with the option is the second copy of another page's command", async () => {
-    expectWithin(await besideFrozenVoter({ proposer: {}, bystander: 'editor' }), 160);
+    expectWithin(await besideFrozenVoter({ proposer: { earlyCommit: false }, bystander: 'editor' }), 160);
   });
 
   test.each<FrozenVoter>(
     someOf([
-      { proposer: {} },
+      { proposer: { earlyCommit: false } },
       { proposer: { earlyCommit: true, guest: true } },
       { proposer: { earlyCommit: true, isInMemory: true } },
-      { proposer: {}, bystander: 'guest' },
-      { proposer: {}, bystander: 'page in memory' },
-      { proposer: {}, bystander: 'reader' },
+      { proposer: { earlyCommit: false }, bystander: 'guest' },
+      { proposer: { earlyCommit: false }, bystander: 'page in memory' },
+      { proposer: { earlyCommit: false }, bystander: 'reader' },
     ]),
   )('W9 there is no second copy with %j', async (setup) => {
     expect(await besideFrozenVoter(setup)).toBeGreaterThan(withoutSecondCopyMs);

@@ -26,7 +26,7 @@ export interface Settings {
   readonly hasRetry: boolean;
   readonly comparesStates: boolean;
   readonly opening: {
-    readonly earlyCommit: boolean;
+    readonly earlyCommit: boolean | undefined;
     readonly snapshots?: { readonly threshold: number; readonly trailingEntries: number };
   };
 }

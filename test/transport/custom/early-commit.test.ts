@@ -25,7 +25,7 @@ async function openPair(earlyCommit: boolean | undefined) {
 }
 
 test('a member in Node commits early over a custom transport', async () => {
-  const { leader, follower, early } = await openPair(true);
+  const { leader, follower, early } = await openPair(undefined);
   await follower.propose('early');
   expect(early.count).toBeGreaterThan(0);
   expect((await leader.read()).value).toEqual(['early']);
@@ -37,12 +37,12 @@ test.each([true, false, undefined])(
     const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
     onTestFinished(() => warn.mockRestore());
     const { early, reopen } = await openPair(first);
-    await reopen(first ?? false);
+    await reopen(first ?? true);
     await reopen(undefined);
     expect(warn).not.toHaveBeenCalled();
-    const again = await reopen(first !== true);
+    const again = await reopen(first === false);
     expect(warn.mock.calls).toEqual([[expect.stringContaining('an open group keeps its first `earlyCommit`')]]);
     await again.propose('one');
-    expect(early.offers > 0).toBe(first === true);
+    expect(early.offers > 0).toBe(first !== false);
   },
 );

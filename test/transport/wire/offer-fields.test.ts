@@ -1,4 +1,4 @@
-/** The optional fields of version 1.10, in each combination with the optional fields before them. */
+/** The optional fields of commit offers, in each combination with the optional fields before them. */
 import { expect, test } from 'vitest';
 import type { AppendEntries } from '../../../src/core/types.ts';
 import { decodeFrame, decodeLinkFrame, encodeFrame, encodeLinkFrame } from '../../../src/transport/wire/frame-codec.ts';
@@ -13,6 +13,8 @@ test.each<Partial<AppendEntries>>([{}, { needsNoAnswer: true }, { isHeld: true }
 );
 
 test.each([{}, { isGuest: true } as const])('R28 an admission request for offers with %j round-trips', (fields) => {
-  const message = { ...linkSamples.Enter, ...fields, asksForOffers: true } as const;
-  expect(decodeLinkFrame(encodeLinkFrame(message))).toStrictEqual(message);
+  for (const request of [{ asksForOffers: true }, { asksUnlessBackend: true }] as const) {
+    const message = { ...linkSamples.Enter, ...fields, ...request };
+    expect(decodeLinkFrame(encodeLinkFrame(message))).toStrictEqual(message);
+  }
 });

@@ -15,7 +15,7 @@ const options = {
   machine: registers,
   iceServers: [],
   outbox: given.has('outbox'),
-  earlyCommit: given.has('earlyCommit'),
+  ...(given.has('earlyCommit') && { earlyCommit: given.get('earlyCommit') === 'true' }),
   ...(autopilot !== null && { autopilot: JSON.parse(autopilot) as Partial<VoterPolicy> }),
   settings: { snapshots: { ...snapshots, entries }, raft: { ...raft, trailingEntries: Math.min(entries, 1000) } },
 };

@@ -48,7 +48,7 @@ export interface VirtualMemberOptions {
   readonly user?: string | undefined;
   /** Whether the page opens the group with `guest: true`, and so gets no vote. */
   readonly guest?: boolean | undefined;
-  /** Whether the page opens the group with `earlyCommit: true`. Default: the cluster's option. */
+  /** The `earlyCommit` with which the page opens the group. Default: the cluster's option. */
   readonly earlyCommit?: boolean | undefined;
 }
 

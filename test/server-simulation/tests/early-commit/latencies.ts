@@ -30,13 +30,13 @@ async function timeCommand(world: EvenGroup, page: CounterPage): Promise<Omit<Co
   return { kind: kindOf(page), result, seen: await Promise.all(seen), staleReads };
 }
 
-/** Lets each page propose in turn. @param options the `earlyCommit` of each page, in the order of their arrival */
+/** Lets each page propose in turn. @param options for each page, in the order of arrival: false turns `earlyCommit` off */
 export async function timeCommands(
   scheduler: Scheduler,
   { options, ...setup }: GroupSetup & { readonly options: readonly boolean[] },
 ): Promise<readonly CommandTimes[]> {
   const world = new EvenGroup(scheduler, setup);
-  for (const earlyCommit of options) await world.open(earlyCommit ? { earlyCommit } : {});
+  for (const earlyCommit of options) await world.open(earlyCommit ? {} : { earlyCommit });
   const times: CommandTimes[] = [];
   for (const [i, page] of world.pages.entries()) {
     times.push({ ...(await timeCommand(world, page)), earlyCommit: options[i] === true });

@@ -39,7 +39,7 @@ export interface Settings {
   readonly isMixed: boolean;
   readonly offerLinks: boolean;
   readonly opening: {
-    readonly earlyCommit: boolean;
+    readonly earlyCommit: boolean | undefined;
     readonly snapshots: {
       readonly newcomersSkipLog: boolean;
       readonly threshold?: number;

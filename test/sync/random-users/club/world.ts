@@ -51,7 +51,7 @@ export class World {
       isMixed: seed % 5 === 0,
       offerLinks: dice.chance(0.5),
       opening: {
-        earlyCommit: dice.chance(0.6),
+        earlyCommit: dice.chance(0.8) ? undefined : false,
         snapshots: {
           newcomersSkipLog: dice.chance(0.6),
           ...(dice.chance(0.2) && { threshold: 12, trailingEntries: 2 }),
