@@ -5,7 +5,7 @@ import { expect, test } from './fixtures.ts';
 
 test('link faults reach the server of a hosted group, which then recovers @long', async ({ cluster }) => {
   await expect(cluster({ serverLinkFaults: 'yes' as never })).rejects.toThrow('serverLinkFaults');
-  const group = await cluster({ members: 2, server: true, serverLinkFaults: true });
+  const group = await cluster({ members: 2, server: true });
   let id = 0;
   const writeEverywhere = (timeoutMs: number): Promise<unknown> =>
     Promise.all(

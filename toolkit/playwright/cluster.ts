@@ -104,7 +104,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
   ) {
     super();
     this.#options = options;
-    this.serverLinkFaults = options.serverLinkFaults ?? false;
+    this.serverLinkFaults = options.serverLinkFaults ?? true;
     this.timeoutMs = options.timeoutMs ?? surroundings.timeoutMs;
     this.#surroundings = surroundings;
     this.#signaling = parts.signaling;

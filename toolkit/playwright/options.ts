@@ -42,7 +42,7 @@ export interface ClusterOptions<State, Command, Result, Count extends number = n
   readonly server?: ServerOption;
   /**
    * Whether the partitions, cuts, slow links and lossy links of `runChaos` and `clusterFaults` also affect the links to
-   * the group's server, which carry its commands. It changes nothing in a group without a server. Default: false.
+   * the group's server, which carry its commands. It changes nothing in a group without a server. Default: true.
    */
   readonly serverLinkFaults?: boolean;
   /** Performs the steps that a user must take before your application opens its group, such as signing in. */

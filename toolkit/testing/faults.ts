@@ -69,7 +69,7 @@ function partitionRoles({ cluster, leader, others }: Scene): {
   return server === undefined ? { leader, others } : { leader: server, others: [...others, leader] };
 }
 
-/** Disturbs each link of the scene's leader, and with `serverLinkFaults` each link of the server. */
+/** Disturbs each link of the scene's leader, and of the server unless `serverLinkFaults` is false. */
 export async function eachLeaderLink(
   { cluster, leader, others }: Scene,
   disturb: (leader: Member | ClusterServer, member: Member) => Promise<unknown>,
@@ -146,7 +146,7 @@ export const clusterFaults: Readonly<Record<ClusterFault, Strike>> = {
   },
 };
 
-/** The faults that reach a server only with `serverLinkFaults`. */
+/** The faults that miss a server with `serverLinkFaults: false`. */
 const linkFaults: ReadonlySet<ClusterFault> = new Set([
   'leader in the minority',
   'leader in the majority',
@@ -169,8 +169,8 @@ export function describeMissedFaults(
   if (cluster.hostingServer === undefined || cluster.serverLinkFaults || missed.length === 0) return [];
   return [
     `${missed.length} of ${played.length} faults could not matter (${[...new Set(missed)].join(', ')}): they affected ` +
-      "only the links between browsers, and this group's commands go through its server. Pass " +
-      '`serverLinkFaults: true` to `openCluster` or `cluster`',
+      "only the links between browsers, and this group's commands go through its server. Remove " +
+      '`serverLinkFaults: false` from `openCluster` or `cluster`',
   ];
 }
 

@@ -34,10 +34,10 @@ async function open(options: { server?: boolean; serverLinkFaults?: boolean; mem
 }
 
 test.each([
-  { members: 2, serverLinkFaults: true, expected: linkFaults },
-  { members: 3, serverLinkFaults: true, expected: linkFaults },
-  { members: 3, expected: [] },
-])('link faults delay commands only with the option: $members, $serverLinkFaults', async ({ expected, ...options }) => {
+  { members: 2, expected: linkFaults },
+  { members: 3, expected: linkFaults },
+  { members: 3, serverLinkFaults: false, expected: [] },
+])('link faults delay commands by default: $members, $serverLinkFaults', async ({ expected, ...options }) => {
   const { group } = await open({ server: true, ...options });
   const delaying = new Set<ClusterFault>();
   let id = 0;
@@ -70,16 +70,16 @@ test('the targeted leader changes reach the server, and the option changes nothi
     });
     return lines.join('\n');
   }
-  const hosted = await played({ server: true, serverLinkFaults: true });
+  const hosted = await played({ server: true });
   expect(hosted).toMatch(/cut a → server.*slow server ↔ a by 300 ms/s);
   const direct = await played({});
-  expect(await played({ serverLinkFaults: true })).toBe(direct);
+  expect(await played({ serverLinkFaults: false })).toBe(direct);
   expect(hosted + direct).not.toContain('could not matter');
 });
 
-test('without the option, a run names the faults that could not matter', async () => {
+test('with `false`, a run names the faults that could not matter', async () => {
   const warnings = collectWarnings();
-  const { group } = await open({ server: true });
+  const { group } = await open({ server: true, serverLinkFaults: false });
   const printed: string[] = [];
   const { leftOut } = await runChaos(group, {
     machine: registers,
@@ -89,12 +89,12 @@ test('without the option, a run names the faults that could not matter', async (
     act: ({ member, id }) => member.propose(put(id)),
     print: (line) => printed.push(line),
   });
-  const note = /1 of 1 faults could not matter \(slow links\).*`serverLinkFaults: true`/;
+  const note = /1 of 1 faults could not matter \(slow links\).*`serverLinkFaults: false`/;
   expect(leftOut.at(-1)).toMatch(note);
   expect(printed.filter((line) => note.test(line))).toHaveLength(1);
 
   for (const fault of ['slow links', 'leader hidden'] as const) {
-    const fresh = await open({ server: true });
+    const fresh = await open({ server: true, serverLinkFaults: false });
     await runScenario(fresh.group, { fault, activity: 'idle' }, { pace: fresh.pace, faultMs: 100 });
   }
   expect(warnings).toEqual([expect.stringMatching(note)]);
@@ -105,7 +105,7 @@ test('refuses an option that is no boolean', async () => {
 });
 
 test.each(linkFaults)('a hosted group stays linearizable: %s', fullTier, async (fault) => {
-  const { group, pace } = await open({ server: true, serverLinkFaults: true });
+  const { group, pace } = await open({ server: true });
   const { operations } = await runScenario(group, { fault, activity: 'changing members' }, { pace });
   expect(operations).toBeGreaterThan(0);
 });

@@ -73,7 +73,7 @@ export interface VirtualClusterOptions<State, Command, Result>
   readonly hosted?: boolean;
   /**
    * Whether the partitions, cuts, slow links and lossy links of `runChaos` and `clusterFaults` also affect the links to
-   * the group's server, which carry its commands. It changes nothing in a group without a server. Default: false.
+   * the group's server, which carry its commands. It changes nothing in a group without a server. Default: true.
    */
   readonly serverLinkFaults?: boolean;
   /** With `server`: the user of each browser, in order. By default a user is named after the browser's first member. */
@@ -219,7 +219,7 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
   constructor(options: VirtualClusterOptions<State, Command, Result>, identities: SeededIdentities) {
     super();
     this.#options = options;
-    this.serverLinkFaults = options.serverLinkFaults ?? false;
+    this.serverLinkFaults = options.serverLinkFaults ?? true;
     this.#identities = identities;
     this.#machines = [...(options.machines ?? [])];
     this.#users = options.server ? [...(options.users ?? [])] : [];
