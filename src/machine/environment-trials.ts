@@ -10,6 +10,15 @@ import { type Region, utcRegion, withRegion } from './region.ts';
 
 export type Cause = 'zone' | 'locale' | 'sort';
 
+/** A repeatable difference between two environments. */
+export interface Dependence {
+  readonly cause: Cause;
+  /** The path of the value that differs. */
+  readonly what: string;
+  /** The end of a sentence about the machine, with the remedy. */
+  readonly warning: string;
+}
+
 /** Runs a synchronous action, and throws if the globals are frozen. */
 export type Environment = <Value>(action: () => Value) => Value;
 
@@ -105,7 +114,7 @@ export function causesIn(action: () => unknown): Cause[] {
 }
 
 /**
- * Runs a command in the trials of a cause. Returns the warning about the first repeatable difference, or null.
+ * Runs a command in the trials of a cause. Returns the first repeatable difference, or null.
  * @param observe applies the command to a new copy of the state, and returns the outcome
  * @param differenceOf returns what differs between two outcomes, or null
  * @param command names the command in the warning
@@ -115,7 +124,7 @@ export function findDependence<Outcome>(
   observe: () => Outcome,
   differenceOf: (one: Outcome, other: Outcome) => string | null,
   command: string,
-): string | null {
+): Dependence | null {
   const { control, others } = trialsOf(cause);
   const repeats = (outcome: Outcome, environment: Environment): boolean =>
     differenceOf(outcome, environment(observe)) === null;
@@ -128,7 +137,8 @@ export function findDependence<Outcome>(
     if (!repeats(outcome, other)) return null;
     for (let i = 0; i < confirmations; i++) if (!repeats(expected, control) || !repeats(outcome, other)) return null;
     const problem = `${what} differs after ${command} ${description}`;
-    return `is not deterministic, because it depends on ${subjects[cause]}: ${problem}. ${remedies[cause]}`;
+    const warning = `is not deterministic, because it depends on ${subjects[cause]}: ${problem}. ${remedies[cause]}`;
+    return { cause, what, warning };
   }
   return null;
 }

@@ -30,7 +30,7 @@ import {
   type Step,
 } from './checked-replica.ts';
 import { findDateDependence } from './date-dependence.ts';
-import { describeEnvironmentDependence } from './environment-dependence.ts';
+import { findEnvironmentDependences } from './environment-dependence.ts';
 import { callFirst, FirstCalls } from './first-calls.ts';
 
 /**
@@ -45,8 +45,18 @@ import { callFirst, FirstCalls } from './first-calls.ts';
  *   for a command that fails the machine's schema.
  * - `cloned-table`: the reducer copied a `Table` with `structuredClone` or a spread, which loses its entries.
  * - `due`: a scheduled command was rejected or is due again, or `due` threw.
+ * - `zone`, `locale`: a member in another time zone or locale gets a different result or state. A group fixes both for
+ *   a reducer, unless it has `utc: false`.
  */
-export type DivergenceKind = 'again' | 'restored' | 'in-place' | 'unwritable' | 'cloned-table' | 'due';
+export type DivergenceKind =
+  | 'again'
+  | 'restored'
+  | 'in-place'
+  | 'unwritable'
+  | 'cloned-table'
+  | 'due'
+  | 'zone'
+  | 'locale';
 
 /** A problem found by `checkMachine`. In a group, it would make members diverge or commands fail. */
 export interface Divergence {
@@ -94,7 +104,8 @@ const aHistory = validator('a non-empty array of commands', (given) => Array.isA
  * Tests that a machine is deterministic, serializable and does not mutate its arguments. Applies the commands three
  * times (once restoring from a snapshot before every command) and compares results and states after each command. The
  * rules run as in a new group, with the log's clock and random numbers, and this computer's time zone and locale. The
- * system clock advances between runs, which exposes machines that still read it.
+ * system clock advances between runs, which exposes machines that still read it. Rules that use each member's own time
+ * zone or locale also run in others.
  *
  * Commands come from three members, one second apart; with `may`, from an owner and two editors. The state is
  * serialized several times per command, so pass a few hundred commands at most. Scheduled commands are applied at their
@@ -103,8 +114,8 @@ const aHistory = validator('a non-empty array of commands', (given) => Array.isA
  * The members take turns. If a machine with `may` rejects a command, the check is repeated, and each command then comes
  * from a member from whom the machine accepts it. A console warning lists the commands that were never applied.
  *
- * A console warning also reports a machine whose results differ only on another day, in another time zone or locale,
- * with another sorting algorithm, or after it has changed a variable outside its state.
+ * A console warning also reports a machine whose results differ only on another day, with another sorting algorithm,
+ * or after it has changed a variable outside its state.
  * @throws RaftError INVALID_ARGUMENT if the machine is invalid or `commands` is empty
  */
 export function checkMachine<State, Command, Result>(
@@ -127,16 +138,20 @@ function checkAll<State, Command, Result>(
     passes.push(checkPass(machine, commands, 'permitted', firstCalls));
   const divergences = passes
     .flatMap((pass) => pass.divergences)
-    .filter(({ kind }, i, all) => all.findIndex((other) => other.kind === kind) === i)
-    .sort((a, b) => a.at - b.at);
+    .filter(({ kind }, i, all) => all.findIndex((other) => other.kind === kind) === i);
   const nondeterminism = describeNondeterminism(divergences) ?? describeDateDependence(machine, passes);
   const identity = 'apply' in machine ? describeIdentityDependence(divergences) : null;
-  // These checks come last, so that their runs cannot change the report.
+  // These checks come last, so that their runs cannot change the findings above.
   const variable = firstCalls.describeVariable();
   const histories = passes.map(({ steps }) => steps);
-  const environment = (nondeterminism ?? variable) === null ? describeEnvironmentDependence(machine, histories) : [];
+  const environment = (nondeterminism ?? variable) === null ? findEnvironmentDependences(machine, histories) : [];
+  for (const { cause, at, what } of environment) {
+    if (cause !== 'sort') divergences.push({ kind: cause, at, command: commands[at], what });
+  }
+  divergences.sort((a, b) => a.at - b.at);
   // A variable can make the machine reject valid commands.
-  for (const warning of [variable ?? describeUnapplied(commands, passes), nondeterminism, identity, ...environment]) {
+  const warnings = [variable ?? describeUnapplied(commands, passes), nondeterminism, identity];
+  for (const warning of [...warnings, ...environment.map((found) => found.warning)]) {
     // oxlint-disable-next-line no-console -- tests compare whole reports, so a report cannot have further fields
     if (warning !== null) console.warn(`flotilla: checkMachine: the machine ${machine.name} ${warning}`);
   }

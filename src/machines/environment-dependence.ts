@@ -3,6 +3,7 @@ import type { Entry } from '../core/types.ts';
 import {
   type Cause,
   causesIn,
+  type Dependence,
   type Environment,
   findDependence,
   host,
@@ -23,6 +24,9 @@ import {
 
 type Machine = MachineDefinition<unknown, unknown, unknown>;
 type Replica = ReplicatedMachine<unknown, unknown, unknown>;
+
+/** A dependence, and the index of the command that exposed it. */
+type Finding = Dependence & { readonly at: number };
 
 /** How many environments of each cause replay all steps. The others replay the first few, to keep a long test quick. */
 const fullReplays: Record<Cause, number> = { zone: 2, locale: 1, sort: 1 };
@@ -66,7 +70,7 @@ function describeDifference(one: Observation, other: Observation): string | null
   return isSameKind ? differenceOfPoints(one, other) : 'whether it is rejected';
 }
 
-function describeCause(cause: Cause, machine: Machine, steps: readonly Step[]): string | null {
+function tryCause(cause: Cause, machine: Machine, steps: readonly Step[]): Finding | null {
   const { control, others } = trialsOf(cause);
   const expected = stepsIn(control, machine, steps);
   for (const [i, [, other]] of others.entries()) {
@@ -76,8 +80,8 @@ function describeCause(cause: Cause, machine: Machine, steps: readonly Step[]): 
     if (step === undefined) continue;
     const before = control(() => replicaAfter(machine, steps.slice(0, position)));
     const observeStep = (): Observation => observe(machine, restoredFrom(machine, before), step);
-    const warning = findDependence(cause, observeStep, describeDifference, `commands[${step.at}]`);
-    if (warning !== null) return warning;
+    const found = findDependence(cause, observeStep, describeDifference, `commands[${step.at}]`);
+    if (found !== null) return { ...found, at: step.at };
   }
   return null;
 }
@@ -92,16 +96,17 @@ function ifPossible<Value>(action: () => Value): Value | null {
 }
 
 /**
- * Returns one warning for each cause. They are no divergences, because tests that have always passed would fail.
+ * Returns the first finding of each cause. The rules run under their seal, so a zone or a locale that the seal fixes
+ * has no effect.
  * @param histories the steps of each pass
  */
-export function describeEnvironmentDependence(machine: Machine, histories: readonly (readonly Step[])[]): string[] {
-  const warnings = new Map<Cause, string>();
+export function findEnvironmentDependences(machine: Machine, histories: readonly (readonly Step[])[]): Finding[] {
+  const findings = new Map<Cause, Finding>();
   for (const steps of histories) {
     for (const cause of ifPossible(() => causesIn(() => replicaAfter(machine, steps))) ?? []) {
-      const warning = warnings.get(cause) ?? ifPossible(() => describeCause(cause, machine, steps));
-      if (warning !== null) warnings.set(cause, warning);
+      const found = findings.get(cause) ?? ifPossible(() => tryCause(cause, machine, steps));
+      if (found !== null) findings.set(cause, found);
     }
   }
-  return [...warnings.values()];
+  return [...findings.values()];
 }

@@ -58,10 +58,10 @@ export class EnvironmentCheck {
     try {
       for (const cause of this.#creditMs > 0 ? causesIn(run) : []) {
         if (this.#found.has(cause)) continue;
-        const warning = findDependence(cause, run, differenceOfOutcomes, `the command at index ${context.index}`);
+        const found = findDependence(cause, run, differenceOfOutcomes, `the command at index ${context.index}`);
         // A reducer that reads the clock has a warning of its own.
-        if (warning !== null && differenceOfOutcomes(run(), withShiftedDate(run)) === null)
-          warnings.set(cause, warning);
+        if (found !== null && differenceOfOutcomes(run(), withShiftedDate(run)) === null)
+          warnings.set(cause, found.warning);
       }
     } catch {
       // The globals are frozen. That must not change the command's outcome.

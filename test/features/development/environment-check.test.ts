@@ -121,9 +121,17 @@ describe.each<[string, (machine: ReturnType<typeof machineOf>, commands: number[
 test.each([
   { timeZone: 'Etc/GMT-14', offsetMinutes: 840, locale: 'da-DK' },
   { timeZone: 'Etc/GMT+11', offsetMinutes: -660, locale: 'tr-TR' },
-])('checkMachine finds the same causes on a host in $timeZone with $locale', (region) => {
+])('checkMachine fails only without a fixed region, on a host in $timeZone with $locale', (region) => {
+  for (const options of [{}, { pinned: false }, { utc: true }]) {
+    const report = withRegion(region, () => checkMachine(machineOf([weekend, names], options), [0, 1]));
+    expect(report.divergences).toEqual([]);
+  }
+  expect(causes()).toEqual([]);
   const { divergences } = withRegion(region, () => checkMachine(machineOf([weekend, names]), [0, 1]));
-  expect(divergences).toEqual([]);
+  expect(divergences).toEqual([
+    { kind: 'zone', at: 0, command: 0, what: 'whether it is rejected' },
+    { kind: 'locale', at: 1, command: 1, what: expect.stringMatching(/^state\[\d]$/) as string },
+  ]);
   expect(causes()).toEqual(['time zone', 'locale']);
 });
 
