@@ -208,7 +208,7 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     load: async () => (await import('./wan/cases.ts')).webrtcTrips,
   },
   'wan command-latency': {
-    about: "A follower's latency with and without earlyCommit. Baseline: a plain WebSocket server",
+    about: "A follower's latency among two, among three and with a server. Baseline: a plain WebSocket server",
     missing: missingRequirements,
     load: async () => (await import('./wan/cases.ts')).commandLatency,
   },

@@ -48,8 +48,13 @@ export const webrtcTrips: Measure = onRig(async ({ rig, webrtc, report, ...size 
 });
 
 export const commandLatency: Measure = onRig(async ({ rig, server, webrtc, report, ...size }) => {
-  for (const [path, connection] of Object.entries({ webrtc, server })) {
-    for await (const figure of commandLatencies(rig, connection, size)) {
+  const setups = {
+    two: { connection: webrtc, browsers: 2, voters: 2 },
+    three: { connection: webrtc, browsers: 3, voters: 3 },
+    server: { connection: server, browsers: 2, voters: 2 },
+  };
+  for (const [path, setup] of Object.entries(setups)) {
+    for await (const figure of commandLatencies(rig, setup, size)) {
       report({ ...figure, name: `wan.command.${path}.${figure.name}` });
     }
   }

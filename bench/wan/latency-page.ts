@@ -2,11 +2,9 @@
 import { createGroup, defineMachine, type Group, type GroupStatus, joinGroup } from '../../src/index.ts';
 import type { Connection } from '../../scripts/shared/wan/group-page.ts';
 
-export type LatencyOptions = Connection & { readonly earlyCommit: boolean };
-
 export interface LatencyPage {
   /** Creates a group or starts to join one, and resolves with its invite. */
-  open(options: LatencyOptions, invite: string | null): Promise<string>;
+  open(options: Connection, invite: string | null): Promise<string>;
   status(): GroupStatus;
   /** Resolves with the milliseconds from `propose` to its result. */
   propose(): Promise<number>;

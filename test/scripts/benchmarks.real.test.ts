@@ -88,10 +88,7 @@ const expected: Readonly<Record<string, readonly string[]>> = {
   ],
   'wan server-trips': ['wan.first-state.server/floor'],
   'wan webrtc-trips': ['wan.first-state.webrtc/floor'],
-  'wan command-latency': [
-    'wan.command.webrtc.80ms.{default,early}.voter/floor',
-    'wan.command.server.80ms.{default,early}.{voter,learner}/floor',
-  ],
+  'wan command-latency': ['wan.command.{two,three}.80ms.voter/floor', 'wan.command.server.80ms.{voter,learner}/floor'],
   'wan network-switch': ['wan.network-switch/floor'],
   'wan large-join': ['wan.large-join.{server,webrtc}.{time,bytes}/floor'],
   'wan slow-command': ['wan.slow-command.{time,sent,received}/floor'],

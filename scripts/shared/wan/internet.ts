@@ -4,7 +4,7 @@
  */
 import { AccessLink, type LinkConditions, type LinkEnvironment } from './access-link.ts';
 
-export const siteNames = ['server', 'turn', 'host', 'guest'] as const;
+export const siteNames = ['server', 'turn', 'host', 'guest', 'third'] as const;
 export type SiteName = (typeof siteNames)[number];
 
 /** A site's traffic since its counters were reset. Bytes include headers, retransmissions and dropped packets. */
@@ -50,7 +50,7 @@ export class Internet {
     this.#environment = environment;
     this.#deliver = deliver;
     const site = (): Site => new Site(environment);
-    this.#sites = { server: site(), turn: site(), host: site(), guest: site() };
+    this.#sites = { server: site(), turn: site(), host: site(), guest: site(), third: site() };
   }
 
   setAddress(name: SiteName, address: string): void {

@@ -1,13 +1,14 @@
 /**
  * The topology of the WAN rig. Each site has a TUN device that leads to the router process. The sites `server` and
- * `turn` have public addresses. The sites `host` and `guest` are private networks behind a NAT gateway.
+ * `turn` have public addresses. The sites `host`, `guest` and `third` are private networks behind a NAT gateway.
  */
 import type { ChildProcess } from 'node:child_process';
 import { type SiteName, siteNames, type Traffic } from './internet.ts';
 import { type Namespaces, typeScriptCommand } from './namespaces.ts';
 import { type RouterRequest, tunnelPorts } from './router-protocol.ts';
 
-export type ClientName = Extract<SiteName, 'host' | 'guest'>;
+export const clientNames = ['host', 'guest', 'third'] as const;
+export type ClientName = (typeof clientNames)[number];
 
 /**
  * An `ordinary` NAT keeps the source port, so STUN finds an address that works for every peer. A `symmetric` NAT picks
@@ -52,7 +53,7 @@ export class WanNetwork {
       await network.#createUplink(site, site);
       await network.#setAddress(site, site, address);
     }
-    for (const client of ['host', 'guest'] as const) {
+    for (const client of clientNames) {
       namespaces.create(client);
       await network.#createUplink(client, gatewayOf(client));
       namespaces.run(gatewayOf(client), 'echo 1 > /proc/sys/net/ipv4/ip_forward');
