@@ -13,7 +13,6 @@ function fail(error: unknown): never {
 const group = await openFromUrl({
   machine: game,
   signaling,
-  earlyCommit: true,
   waiting: ({ reason }) => showConnection(reason),
 }).catch(fail);
 showConnection(group.status().problem);

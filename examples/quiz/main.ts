@@ -21,7 +21,6 @@ async function enter(code: string, { create }: { create: boolean }) {
       signaling: 'ws://127.0.0.1:8787',
       name: code,
       create,
-      earlyCommit: true,
       signal,
       waiting({ reason }, cause) {
         const isUnknown = cause.kind === 'no-members-online' && cause.noSuchRoom;

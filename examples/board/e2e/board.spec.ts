@@ -16,7 +16,6 @@ function openBoard(cluster: OpenCluster) {
   return cluster({
     machine,
     isolation: 'browser',
-    serverLinkFaults: true, // if the Worker hosts the board, random faults also affect the links to it
     failOnPageErrors: true,
     url: () => link,
     async enter(page, { invite }) {

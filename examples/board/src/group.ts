@@ -19,7 +19,6 @@ export const options = {
   presence,
   outbox: true, // changes stay on disk until they are saved, so that they survive a reload
   history: true, // this browser keeps earlier versions, for the History dialog
-  earlyCommit: true, // saving takes one round trip instead of two, in small or hosted groups
   snapshots: { newcomersSkipLog: true }, // a new user need not replay old commands
   ...network,
 };

@@ -12,7 +12,7 @@ const book = (seat: string): Command => ({ op: 'book', seat });
 const cancel = (seat: string, holder: string): Command => ({ op: 'cancel', seat, holder });
 
 /** Opens three browsers in memory. The first is the owner's, and the others belong to editors. */
-const openEvent = () => openCluster({ machine, seed, hosted: 'server' in options, serverLinkFaults: true });
+const openEvent = () => openCluster({ machine, seed, hosted: 'server' in options });
 
 test('a seat is booked once, and only its holder or an owner cancels the booking', async () => {
   const [ann, ben, cy] = (await openEvent()).members;

@@ -19,14 +19,14 @@ test('refuses a duplicate, and a change to a missing guest', () => {
 });
 
 test('the reducer is deterministic', () => {
-  const warn = vi.spyOn(console, 'warn'); // names a dependence on the time zone, the locale or the browser
+  const warn = vi.spyOn(console, 'warn'); // names a dependence on the browser, or on a variable outside the state
   expect(checkMachine(machine, [join('a', 1), join('b', 2), remove('a')]).divergences).toEqual([]);
   expect(warn).not.toHaveBeenCalledWith(expect.stringContaining('not deterministic'));
 });
 
 test('no seat is taken twice during random faults', { timeout: 60_000 }, async () => {
   const seed = Number(process.env.SEED ?? 1); // another seed tries other faults
-  const group = await openCluster({ machine, seed, hosted: 'server' in options, serverLinkFaults: true });
+  const group = await openCluster({ machine, seed, hosted: 'server' in options });
   const { history } = await runChaos(group, {
     machine,
     seed,
