@@ -4,7 +4,7 @@
  */
 import { OverLimit } from '../encoding/msgpack.ts';
 import { RaftError } from '../errors.ts';
-import { type GroupId, hostOf } from '../ids.ts';
+import type { GroupId } from '../ids.ts';
 import { statelessName } from '../machine/stateless-machine.ts';
 import type { SerialQueue } from '../queue.ts';
 import type { StorageUse } from '../storage/browser-quota.ts';
@@ -90,15 +90,12 @@ export class OpenGroups implements GroupContainer {
    */
   async open(request: LoadRequest, lock: StoreLock | null): Promise<AnyGroup> {
     const { machine, record } = request;
-    const { observer, database } = this.platform;
+    const { observer } = this.platform;
     let open: LocalGroup;
     try {
       this.#checkOpen();
       if (machine.name !== record.machine && machine.name !== statelessName) {
         throw new RaftError('WRONG_MACHINE', `the group replicates the machine ${record.machine}, not ${machine.name}`);
-      }
-      if (hostOf(record.member) !== database.host) {
-        throw new RaftError('STORAGE_CORRUPT', `member ${record.member} has no host key in this database`);
       }
       open = await LocalGroup.load(this, request, lock);
     } catch (error) {

@@ -13,6 +13,7 @@ import type { GroupRoom } from '../identity/group-room.ts';
 import type { SignOutNotice } from '../identity/sign-out-notice.ts';
 import { type GroupId, type HostId, type PersonId, isGroupId, isMemberId } from '../ids.ts';
 import type { ErasureMark } from './erasure-mark.ts';
+import type { GroupIdentities } from './group-identities.ts';
 import type { GroupTimes } from './group-times.ts';
 import type { HistoryStore } from './history-store.ts';
 import type { DatabaseUser } from './indexeddb/indexeddb-connection.ts';
@@ -220,6 +221,8 @@ export interface Database extends HostIdentity {
   removeKept?(group: GroupId): Promise<unknown>;
   /** Opens a group's version history, or is the connection on which the optional code builds it. @internal */
   readonly history?: ((group: GroupId) => HistoryStore) | DatabaseUser;
+  /** The keys of single groups. Without them, a sign-out keeps the browser's user. @internal */
+  readonly groupIdentities?: GroupIdentities;
   /** Returns the records of all groups, skipping corrupt ones. */
   groups(): Promise<readonly GroupRecord[]>;
   /**

@@ -1,9 +1,10 @@
 /** An in-memory database. It backs `storage: 'memory'`, which persists nothing. */
-import type { HostIdentity, HostKeys } from '../identity/host-keys.ts';
+import { type HostIdentity, type HostKeys, makeIdentity } from '../identity/host-keys.ts';
 import { RaftError } from '../errors.ts';
 import type { GroupId, HostId } from '../ids.ts';
 import { outboxNumbers, type SharedDatabase } from './cross-tab-database.ts';
 import type { GroupChange, GroupRecord } from './database.ts';
+import type { GroupIdentities } from './group-identities.ts';
 import { MemoryRecords, MemoryTables } from './memory-records.ts';
 import { RecordDatabase } from './record-storage.ts';
 import type { RecordTables } from './record-tables.ts';
@@ -13,6 +14,8 @@ import type { Durability, WriteOptions } from './storage.ts';
 export class MemoryStores {
   readonly groups: Map<GroupId, GroupRecord> = new Map();
   readonly disks: Map<GroupId, MemoryTables> = new Map();
+  /** The identities that sign-outs have created, oldest first. @internal */
+  readonly identities: { readonly group: GroupId; readonly identity: HostIdentity }[] = [];
 }
 
 export class MemoryDatabase extends RecordDatabase implements SharedDatabase {
@@ -23,6 +26,16 @@ export class MemoryDatabase extends RecordDatabase implements SharedDatabase {
   problem: string | null = null;
   /** The durability that the stores report. Tests override it to simulate a disk. */
   durability: Durability = 'memory';
+  /** @internal */
+  readonly groupIdentities: GroupIdentities = {
+    current: (id) => Promise.resolve(this.#stores.identities.findLast(({ group }) => group === id)?.identity ?? this),
+    find: (host) =>
+      Promise.resolve(this.#stores.identities.find(({ identity }) => identity.host === host)?.identity ?? null),
+    removeAndRenew: async (group) => {
+      this.#stores.identities.push({ group, identity: await makeIdentity() });
+      await this.removeGroup(group);
+    },
+  };
 
   /** @param stores the contents to use; pass the same object to several databases to simulate tabs that share a disk */
   constructor({ host, keys }: HostIdentity, stores: MemoryStores = new MemoryStores()) {

@@ -42,8 +42,9 @@ export async function restoreStore(
   random: RandomBytes,
 ): Promise<GroupRecord> {
   const { state, read } = await verifiedStateIn(file);
-  const member = newMemberId(database.host, random);
   const isNew = as === 'group';
+  const ofGroup = isNew ? undefined : await database.groupIdentities?.current(file.record.group);
+  const member = newMemberId((ofGroup ?? database).host, random);
   const { keys, ...stored } = file.record;
   if (isNew && (keys !== undefined || stored.generation?.[0]?.index === 0)) {
     const remedy = "restore it with `as: 'member'` to read its data";

@@ -1,7 +1,9 @@
-/** Reads, creates and replaces the host identity in an IndexedDB database. */
+/** Reads, creates and replaces the host identity in an IndexedDB database, and the identities of single groups. */
+import { toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
 import { type HostIdentity, hostIdOfKey, isKeyPair, makeIdentity } from '../../identity/host-keys.ts';
-import type { HostId } from '../../ids.ts';
+import { subtle } from '../../identity/subtle.ts';
+import type { GroupId, HostId } from '../../ids.ts';
 import { type IndexedDbConnection, isDuplicateKey, readAtOnce, writeAtOnce } from './indexeddb-connection.ts';
 
 interface StoredIdentity {
@@ -72,4 +74,34 @@ async function storeIdentity(connection: IndexedDbConnection, what: string, befo
       if (!isDuplicateKey(error)) throw error;
     }
   });
+}
+
+/** Names a group by a hash, so that the database does not show which groups its users have signed out of. */
+async function groupKey(group: GroupId): Promise<['group', string]> {
+  return ['group', toBase64Url(new Uint8Array(await subtle.digest('SHA-256', new TextEncoder().encode(group))))];
+}
+
+function readRow(connection: IndexedDbConnection, key: ['group' | 'keys', string]): Promise<unknown> {
+  return connection.use("reading a group's key", (database) => readAtOnce(database, 'host', (store) => store.get(key)));
+}
+
+/** Returns null for an unknown host, and in a copy of the database whose keys are no keys. */
+export async function findIdentity(connection: IndexedDbConnection, host: HostId): Promise<HostIdentity | null> {
+  const keys = await readRow(connection, ['keys', host]);
+  return isKeyPair(keys) ? { host, keys } : null;
+}
+
+/** Returns the identity that the last sign-out has given to a group, or null. */
+export async function readGroupIdentity(connection: IndexedDbConnection, group: GroupId): Promise<HostIdentity | null> {
+  const host = await readRow(connection, await groupKey(group));
+  return typeof host === 'string' ? findIdentity(connection, host as HostId) : null;
+}
+
+/** Generates an identity for a group. Returns the function that stores it in a transaction on the table `host`. */
+export async function prepareGroupIdentity(group: GroupId): Promise<(transaction: IDBTransaction) => void> {
+  const [{ host, keys }, key] = await Promise.all([makeIdentity(), groupKey(group)]);
+  return (transaction) => {
+    transaction.objectStore('host').put(keys, ['keys', host]);
+    transaction.objectStore('host').put(host, key);
+  };
 }

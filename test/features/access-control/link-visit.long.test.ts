@@ -93,7 +93,10 @@ describe('the store of a visiting browser', () => {
     group.close();
     await tabs.pass(100);
     const host = tablet.host.internals();
-    const browser = new VisitingBrowser({ host, invite: decodeInvite(world.invite) } as unknown as VisitRequest);
+    const browser = new VisitingBrowser(
+      { host, invite: decodeInvite(world.invite) } as unknown as VisitRequest,
+      host.groups.platform,
+    );
     const record = (await browser.record()) ?? expect.fail('no record');
     const rows = async () => (await keptTableOf(database)?.read(group.id))?.rows;
     return { tabs, tablet, ids, host, browser, record, rows };

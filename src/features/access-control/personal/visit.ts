@@ -7,6 +7,7 @@ import { RaftError } from '../../../errors.ts';
 import { aborted, throwIfAborted } from '../../../group/calls.ts';
 import { whyWaiting } from '../../../group/status.ts';
 import type { FeatureContext, VisitRequest } from '../../../host/feature-context.ts';
+import { identityIn, platformAs } from '../../../host/group-identity.ts';
 import { GroupOpener } from '../../../host/group-opener.ts';
 import { OpenGroups } from '../../../host/open-groups.ts';
 import { closedError, type Platform, randomOf, type StoreLocks, unsharedLock } from '../../../host/platform.ts';
@@ -60,6 +61,7 @@ async function visitOnce(init: VisitRequest, questions: LinkQuestions, findParts
   const { host, request, invite, call } = init;
   const { signal } = call;
   const platform = await visitPlatform(init);
+  const own = platformAs(host.groups.platform, await identityIn(host.groups.platform.database, invite.group));
   throwIfAborted(signal);
   if (host.groups.isClosed) throw closedError();
   const changing = new SerialQueue();
@@ -82,7 +84,7 @@ async function visitOnce(init: VisitRequest, questions: LinkQuestions, findParts
     // A secondary tab stores no record, but its features expect one.
     await platform.database.addGroup(context.record);
     const stopReporting = reportWaiting(context, call);
-    await new Visitor({ context, ...parts, browser: new VisitingBrowser(init), questions })
+    await new Visitor({ context, ...parts, browser: new VisitingBrowser(init, own), questions })
       .run()
       .finally(stopReporting);
   } finally {
