@@ -14,15 +14,16 @@ import { throwIfAborted } from '../group/calls.ts';
 import { deleteInPage } from '../host/delete-stored.ts';
 import { type StoreLock, unsharedLock } from '../host/platform.ts';
 import type { SignOutTarget } from '../host/signing-out.ts';
-import { type GroupId, isGroupId } from '../ids.ts';
+import { isGroupId } from '../ids.ts';
 import { keysLock, sharedDatabase, tabDatabaseLock } from '../storage/indexeddb/database-names.ts';
 import { deleteUnusedDatabase } from '../storage/indexeddb/delete-database.ts';
 import { systemClock } from '../system-clock.ts';
 import { isWorker } from '../transport/transport.ts';
+import { earlierReleaseStays } from './earlier-releases.ts';
 import { pagePlaces } from './page-places.ts';
 import { discardInvites } from './pending-invites.ts';
 import { forgetAllAddresses } from './remembered-group.ts';
-import { isCurrentListener, signOutName } from './sign-out-listener.ts';
+import { forgettingListener } from './sign-out-listener.ts';
 import {
   type Answers,
   locksOfPage,
@@ -33,7 +34,7 @@ import {
   waitMs,
   withPlaces,
 } from './sign-out.ts';
-import { nameOf, requestLock } from './web-locks.ts';
+import { requestLock } from './web-locks.ts';
 import { originStorage } from './web-storage.ts';
 
 type ForgetInit = Pick<SignOutInit, 'discard' | 'customDatabases' | 'signal'>;
@@ -53,24 +54,8 @@ function lockWithin(locks: LockManager | null, name: string, timeoutMs: number):
   return requestLock(locks, name, { signal: AbortSignal.timeout(timeoutMs) }, () => () => undefined);
 }
 
-async function hasEarlierRelease(locks: LockManager | null): Promise<boolean> {
-  const { held = [], pending = [] } = (await locks?.query()) ?? {};
-  const current = held.filter(({ name = '' }) => isCurrentListener(name));
-  return [...held, ...pending].some(({ name = '', clientId }) => {
-    if (name.startsWith(signOutName)) return !isCurrentListener(name);
-    // Releases before 0.4 have no listener.
-    const isOfStore = name.startsWith(nameOf('' as GroupId)) || /^flotilla-\d+\.host$/.test(name);
-    return isOfStore && current.every((listener) => listener.clientId !== clientId);
-  });
-}
-
-/** Waits briefly, because a tab that only lists its groups has a host for a moment. */
 async function refuseEarlierReleases(locks: LockManager | null, outcome: Outcome): Promise<void> {
-  const deadline = AbortSignal.timeout(waitMs);
-  while (await hasEarlierRelease(locks)) {
-    if (deadline.aborted) throw tabInUse(outcome);
-    await pause(systemClock, pollMs);
-  }
+  if (await earlierReleaseStays(locks, forgettingListener, waitMs)) throw tabInUse(outcome);
 }
 
 /** Stops the tabs until `granted` settles. The request is repeated, because a host that is opening cannot hear it. */

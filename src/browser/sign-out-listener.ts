@@ -22,8 +22,9 @@ import { ownerLosses } from './owner-losses.ts';
 export const signOutName = 'flotilla.sign-out';
 
 /** Starts the name of the lock of a listener that understands `isEverything`. */
-const currentName = `${signOutName}.v2.`;
-export const isCurrentListener = (lock: string): boolean => lock.startsWith(currentName);
+export const forgettingListener = 'flotilla.sign-out.v2.';
+/** Starts that of a listener whose host also uses the keys of single groups. 1.0.0-rc.2 accepts this name too. */
+export const currentListener = 'flotilla.sign-out.v2.keys.';
 
 export interface SignOutRequest {
   /** A `cancel` has no answer. Tabs with a release before 0.6 ignore it. */
@@ -68,7 +69,7 @@ export class SignOutListener {
   readonly #locks: LockManager | null;
   /** The host's custom database, which no other tab can open. */
   readonly #custom: Database | null;
-  readonly #name = currentName + crypto.randomUUID();
+  readonly #name = currentListener + crypto.randomUUID();
   #answering = Promise.resolve();
   #stopListening: () => void = () => undefined;
   /** The ids of the sign-outs that had happened when the page was suspended. */
@@ -116,7 +117,9 @@ export class SignOutListener {
     if (kind === 'stop' && losesKey) stopHost(this.#host, target);
     else if (kind === 'stop') await stopGroups(this.#host, target);
     // The caller reads the other databases itself.
-    else if (losesKey && database instanceof MemoryDatabase) inMemory.push(...(await ownerLosses([database])));
+    else if ((losesKey || target.renewsKeys) && database instanceof MemoryDatabase) {
+      inMemory.push(...(await ownerLosses([database], target)));
+    }
     const copies = this.#custom === null ? [] : await StoredCopy.find(this.#custom, target);
     const stored = await Promise.all(copies.map((copy) => (kind === 'stop' ? copy.delete(discard) : copy.loss())));
     // A stop has rejected the commands in memory.

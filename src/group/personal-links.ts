@@ -96,6 +96,8 @@ export interface OwnerFacts {
   readonly isWriterConnected: boolean;
   /** Returns whether a tab of a device has the group open, as far as this tab can tell. */
   isOnline(device: HostId): boolean;
+  /** The devices that have announced a sign-out which takes their key away. */
+  readonly withoutKey: readonly HostId[];
   /** Whether this user may call `users.takeOver`, judging by the group time or by this device's date. */
   readonly mayTakeOver: boolean;
 }

@@ -22,6 +22,8 @@ export interface PlaceOwner {
   readonly pagePlaces?: PagePlaces | undefined;
   /** Copies that the caller deletes one by one, because each needs a lock and a check of its own. */
   readonly separateCopies?: readonly GroupId[];
+  /** The group that gets a new key with the deletion of its record. */
+  readonly renewsKeyOf?: GroupId | undefined;
 }
 
 type Step = () => unknown;
@@ -132,7 +134,8 @@ async function deleteWithCopies(
     },
     async member() {
       // The record goes first: with a record but no store, the group could be neither opened nor joined.
-      await database.removeGroup(group);
+      const identities = owner.renewsKeyOf === group ? database.groupIdentities : undefined;
+      await (identities?.removeAndRenew(group) ?? database.removeGroup(group));
       if (record.store !== undefined) await database.removeGroup(record.store);
     },
   };

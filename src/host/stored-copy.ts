@@ -6,10 +6,12 @@ import type { SharedDatabase } from '../storage/cross-tab-database.ts';
 import type { Database, GroupRecord } from '../storage/database.ts';
 import type { RecordDatabase } from '../storage/record-storage.ts';
 import { copiesAmong, deleteStored } from './delete-stored.ts';
-import { covers, type Loss, type SignOutTarget } from './signing-out.ts';
+import { covers, type Loss, renewsKey, type SignOutTarget } from './signing-out.ts';
 import { storedLoss } from './stored-loss.ts';
 
 type AnyDatabase = Database & Partial<Pick<RecordDatabase, 'listed'>> & Partial<SharedDatabase>;
+
+type KnownRecord = Partial<GroupRecord> & Pick<GroupRecord, 'group'>;
 
 /** Looks for unsaved changes outside the outboxes. */
 export type KeptCheck = (database: Database, group: GroupId) => Promise<boolean>;
@@ -17,7 +19,7 @@ export type KeptCheck = (database: Database, group: GroupId) => Promise<boolean>
 const isCorruption = (error: unknown): boolean => error instanceof RaftError && error.code === 'STORAGE_CORRUPT';
 
 /** Returns the fields of a corrupt record that still say whose it is. */
-async function salvage(database: AnyDatabase, group: GroupId): Promise<Partial<GroupRecord>> {
+async function salvage(database: AnyDatabase, group: GroupId): Promise<KnownRecord> {
   const { signaling, origin } = (await database.uncheckedRecord?.(group)) ?? {};
   const hasAddress = signaling === null || isSignalingAddress(signaling);
   return { group, ...(hasAddress && { signaling }), ...(origin && { origin }) };
@@ -29,32 +31,42 @@ export class StoredCopy {
   readonly #found: readonly GroupId[];
   readonly group: GroupId;
   readonly room: GroupId | undefined;
+  /** Whether the deletion gives the group a new key. */
+  readonly renewsKey: boolean;
 
-  private constructor(database: AnyDatabase, found: readonly GroupId[], group: GroupId, room: GroupId | undefined) {
+  private constructor(database: AnyDatabase, found: readonly GroupId[], target: SignOutTarget, record: KnownRecord) {
     this.#found = found;
     this.#database = database;
-    this.group = group;
-    this.room = room;
+    this.group = record.group;
+    this.room = record.room;
+    this.renewsKey = renewsKey(target, database, record);
   }
 
-  /** A record that has lost its address can be of any server. Nobody can open or export its group. */
+  /**
+   * A record that has lost its address can be of any server. Nobody can open or export its group. A group that the
+   * target names is included although it is not stored, if it is to get a new key.
+   */
   static async find(database: AnyDatabase, target: SignOutTarget): Promise<StoredCopy[]> {
     const listed =
       (await database.listed?.()) ?? (await database.groups()).map((record) => [record.group, record] as const);
-    const rooms = new Map<GroupId, GroupId | undefined>();
-    const records: Partial<GroupRecord>[] = [];
+    const covered = new Map<GroupId, KnownRecord>();
+    const records: KnownRecord[] = [];
     for (const [group, found] of listed) {
       const record = found instanceof RaftError ? await salvage(database, group) : found;
       records.push(record);
       const mayBeOfServer = target.group === null && record.signaling === undefined;
-      if (mayBeOfServer || covers(target, record)) rooms.set(group, record.room);
+      if (mayBeOfServer || covers(target, record)) covered.set(group, record);
     }
+    const named = target.group;
+    if (named !== null && !covered.has(named) && renewsKey(target, database, {})) covered.set(named, { group: named });
     // A copy of a copy names neither the group nor its server. The loop also visits what it adds.
-    for (const group of rooms.keys()) {
-      for (const copy of copiesAmong(records, { group })) if (!rooms.has(copy)) rooms.set(copy, undefined);
+    for (const group of covered.keys()) {
+      for (const copy of copiesAmong(records, { group })) {
+        if (!covered.has(copy)) covered.set(copy, { group: copy, origin: { group, serverKey: null } });
+      }
     }
-    const found = [...rooms.keys()];
-    return found.map((group) => new StoredCopy(database, found, group, rooms.get(group)));
+    const found = [...covered.keys()];
+    return [...covered.values()].map((record) => new StoredCopy(database, found, target, record));
   }
 
   /**
@@ -76,7 +88,8 @@ export class StoredCopy {
   async delete(discard: boolean, hasKept?: KeptCheck): Promise<Loss | null> {
     const loss = discard ? null : await this.loss(hasKept);
     if (loss !== null) return loss;
-    await deleteStored({ database: this.#database, separateCopies: this.#found }, 'signOut', this.group);
+    const renewsKeyOf = this.renewsKey ? this.group : undefined;
+    await deleteStored({ database: this.#database, separateCopies: this.#found, renewsKeyOf }, 'signOut', this.group);
     return null;
   }
 }

@@ -1,6 +1,6 @@
 /** What members send and store about each other's sign-outs (V11). `host/sign-out-notices.ts` has the protocol. */
 import type { FieldReader } from '../encoding/field-reader.ts';
-import { isMemberId, type NodeId } from '../ids.ts';
+import { type HostId, hostOf, isMemberId, type NodeId } from '../ids.ts';
 
 const phases = ['started', 'cancelled', 'completed'] as const;
 
@@ -11,7 +11,7 @@ export interface SignOutNotice {
   readonly member: NodeId;
   /** The incarnation of the member's store (I1). A later one proves that the store was not deleted. */
   readonly incarnation: number;
-  /** Orders the notices of one incarnation. */
+  /** Orders the notices of one incarnation, from 1. `completed` is always the last, so see `givesUpKey`. */
   readonly sequence: number;
   readonly phase: SignOutPhase;
 }
@@ -30,6 +30,22 @@ export function supersedes(notice: SignOutNotice, known: SignOutNotice | undefin
 /** Returns whether a member's store is deleted, or can be deleted without a further notice arriving. */
 export function mayBeDeleted(notices: readonly SignOutNotice[], id: string): boolean {
   return notices.some(({ member, phase }) => member === id && phase !== 'cancelled');
+}
+
+/** The `sequence` of a `completed` notice whose browser has also given up its key. 1.0.0-rc.2 relays it unchanged. */
+export const givesUpKey = 0;
+
+export const hasGivenUpKey = ({ phase, sequence }: SignOutNotice): boolean =>
+  phase === 'completed' && sequence === givesUpKey;
+
+/**
+ * Returns the devices that have announced that they can no longer act as their users. That has failed for one which has
+ * since joined again, and is among the `members`.
+ */
+export function devicesWithoutKey(notices: readonly SignOutNotice[], members: readonly NodeId[]): HostId[] {
+  const active = members.filter((id) => !mayBeDeleted(notices, id)).map(hostOf);
+  const announced = notices.filter(hasGivenUpKey).map(({ member }) => hostOf(member));
+  return announced.filter((device) => !active.includes(device));
 }
 
 export const noticeFields = (notices: readonly SignOutNotice[]): unknown[] =>

@@ -47,7 +47,8 @@ export function MyEvents() {
     }
     setSignedOut(what.forgetUser === true);
   }
-  const deleteCopy = ({ id }: ListedGroup) => run(() => leave({ id }, deleteQuestion, 'Delete it anyway?'));
+  const deleteCopy = ({ id }: ListedGroup) =>
+    run(() => leave({ id, keepUser: true }, deleteQuestion, 'Delete it anyway?'));
   const forgetUser = () => signingOut.run(() => leave({ forgetUser: true }, signOutQuestion, 'Sign out anyway?'));
 
   return (

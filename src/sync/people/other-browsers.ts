@@ -45,7 +45,9 @@ export class OtherBrowsers {
 
   get #absent(): readonly HostId[] {
     const facts = this.#people.ownerFacts();
-    return this.#earlierBrowsers.filter((device) => facts?.isOnline(device) === false);
+    return this.#earlierBrowsers.filter(
+      (device) => facts?.isOnline(device) === false && !facts.withoutKey.includes(device),
+    );
   }
 
   reconcile(): void {

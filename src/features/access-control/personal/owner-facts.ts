@@ -1,6 +1,8 @@
 /** Tells the sync status who can manage a group, and who is online. */
+import { membersOf } from '../../../core/configuration.ts';
 import type { OwnerFacts } from '../../../group/personal-links.ts';
 import type { FeatureContext } from '../../../host/feature-context.ts';
+import { devicesWithoutKey } from '../../../identity/sign-out-notice.ts';
 import { type HostId, hostOf } from '../../../ids.ts';
 import { tableOf } from '../member/access-policy.ts';
 import { tableLimits } from '../table/operations.ts';
@@ -31,6 +33,7 @@ export function ownerFacts(context: FeatureContext): OwnerFacts | null {
     atDeviceLimit: owners.map(({ id }) => id).filter((id) => table.devicesOf(id).length >= tableLimits.devicesOfUser),
     isWriterConnected: possibleHolders(context).some((id) => peers.isConnected(id) && !peers.isOutdated(id)),
     isOnline: (device) => isOnline(context, device),
+    withoutKey: devicesWithoutKey(replicas.networked.signOuts.all, membersOf(member.configuration)),
     mayTakeOver: me.role !== 'owner' && table.rules.mayTakeOver({ role: me.role, silentMs }),
   };
 }

@@ -1,10 +1,11 @@
 /** Tells from a store alone, without the machine, whether a group would have an owner after this browser's keys go. */
-import { configurationIn } from '../../../core/configuration.ts';
+import { configurationIn, membersOf } from '../../../core/configuration.ts';
 import type { Index, PersistentState } from '../../../core/types.ts';
 import type { CopyLog } from '../../../host/copy-reading.ts';
 import { generationOfLog } from '../../../host/log-generation.ts';
 import { hostSigner } from '../../../identity/host-keys.ts';
-import type { HostId, NodeId } from '../../../ids.ts';
+import { devicesWithoutKey } from '../../../identity/sign-out-notice.ts';
+import { type HostId, hostOf, type NodeId } from '../../../ids.ts';
 import { ReplicatedMachine } from '../../../machine/replicated-machine.ts';
 import { sharedSections } from '../../../machine/snapshot-stream.ts';
 import { statelessMachine } from '../../../machine/stateless-machine.ts';
@@ -20,6 +21,8 @@ export interface StoredOwnership {
   readonly snapshot: CopyLog['snapshot'];
   /** The hosts whose keys are about to be deleted. */
   readonly leaving: readonly HostId[];
+  /** If set, another browser of the owner is a way back, provided that it has been connected since this time. */
+  readonly connectedSince?: number | undefined;
 }
 
 /** Returns whether the stored sightings show that one of `holders` has the committed entry at `index`. */
@@ -32,24 +35,36 @@ function isHeld({ record, state }: StoredOwnership, holders: readonly NodeId[], 
   });
 }
 
-/** Returns the links that their users have received, and that work without the hosts that leave. */
-function usableLinks(table: AccessTable, stored: StoredOwnership): readonly HostId[] {
-  const { database, record, state, leaving } = stored;
+/** Returns the devices that work without the hosts that leave: links that were received, and connected browsers. */
+function waysBack(table: AccessTable, stored: StoredOwnership): readonly HostId[] {
+  const { database, record, state, leaving, connectedSince = Infinity } = stored;
   const { seen = {}, signOuts = [], unreceivedLinks = [] } = record;
   const configuration = configurationIn(state);
   const hasLostStore = (id: NodeId): boolean => seen[id]?.kept === -1;
   const holders = holdersIn({ table, configuration, signOuts, leaving, hasLostStore });
-  return linksIn(table, configuration, database.host)
+  const links = linksIn(table, configuration, database.host)
     .filter(({ device, since }) => !unreceivedLinks.includes(device) && isHeld(stored, holders, since))
     .map(({ device }) => device);
+  // A browser that is away may be lost, or may have signed out unannounced.
+  const connected = holders.filter((id) => (seen[id]?.at ?? 0) >= connectedSince);
+  return [...links, ...connected.map(hostOf)];
+}
+
+/** Returns the other devices that have given up their keys, or may be about to. */
+function signedOutDevices({ record: { signOuts = [] }, state }: StoredOwnership): readonly HostId[] {
+  const started = signOuts.filter(({ phase }) => phase === 'started').map(({ member }) => hostOf(member));
+  return [...started, ...devicesWithoutKey(signOuts, membersOf(configurationIn(state)))];
 }
 
 function isOwnerless(table: AccessTable, stored: StoredOwnership): boolean {
   // The owners of a backend's group return by signing in.
   if (table.backend !== null || table.authorOf(stored.database.host)?.role !== 'owner') return false;
-  const links = usableLinks(table, stored);
+  const usable = waysBack(table, stored);
+  const signedOut = signedOutDevices(stored);
   const canReturn = (devices: readonly HostId[]): boolean =>
-    devices.every((device) => !stored.leaving.includes(device)) || devices.some((device) => links.includes(device));
+    devices.some((device) => stored.leaving.includes(device))
+      ? devices.some((device) => usable.includes(device))
+      : devices.some((device) => !signedOut.includes(device));
   return !table.users.some(
     (user) => user.role === 'owner' && !table.isServer(user) && canReturn(table.devicesOf(user.id)),
   );
