@@ -3,6 +3,7 @@ import { openPage } from './page.ts';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { customDatabaseLock } from '../../src/storage/indexeddb/database-names.ts';
 import {
+  currentListener,
   type SignOutAnswer,
   SignOutListener,
   signOutName,
@@ -43,7 +44,7 @@ const skipWait = () => vi.spyOn(AbortSignal, 'timeout').mockReturnValueOnce(Abor
 
 /** Adds a tab that answers one kind of request with `fields`, only after the caller has polled for it. */
 async function addSlowTab(kind: SignOutRequest['kind'], fields: Partial<SignOutAnswer>): Promise<void> {
-  const from = `${signOutName}.other`;
+  const from = `${currentListener}other`;
   const channel = new BroadcastChannel(signOutName);
   const { mock } = vi.spyOn(navigator.locks, 'query');
   onTestFinished(() => channel.close());
@@ -58,7 +59,7 @@ async function addSlowTab(kind: SignOutRequest['kind'], fields: Partial<SignOutA
 
 /** Adds a tab that answers at once, and returns the requests that it receives. */
 async function addTab(lossesFor: (request: SignOutRequest) => SignOutAnswer['losses']): Promise<SignOutRequest[]> {
-  const from = `${signOutName}.other`;
+  const from = `${currentListener}other`;
   const channel = new BroadcastChannel(signOutName);
   const requests: SignOutRequest[] = [];
   onTestFinished(() => channel.close());
@@ -185,7 +186,7 @@ test('does not delete a group that a frozen tab has open', async () => {
   const group = await create();
   group.close();
   await holdLock(nameOf(group.id));
-  await holdLock(`${signOutName}.frozen`);
+  await holdLock(`${currentListener}frozen`);
   skipWait().mockReturnValueOnce(AbortSignal.abort());
   await expect(signOut({ id: group.id, discard: true })).rejects.toMatchObject({
     code: 'STORAGE_IN_USE',

@@ -41,6 +41,18 @@ describe('a returning user', () => {
     expect(phone.panel).toContain('is ready');
   });
 
+  test.each([false, true])('is not told of a browser that has given up its key (hosted: %s)', async (hosted) => {
+    const club = await LinkClub.open({ members: 5, hosted });
+    const phone = club.tab(1);
+    const link = await phone.saveLink();
+    phone.local.replicas.networked.signOuts.complete(true);
+    await club.cluster.advance(100);
+    await phone.returnBy(link);
+    await club.cluster.advance(15_000);
+    expect(phone.devices).toHaveLength(3);
+    expect([...phone.said].join()).not.toContain(access);
+  });
+
   test('is told until she answers, and hears of the ended invites if she is no owner', async () => {
     const { club, phone, laptop } = await returned(1);
     await laptop.member.close();

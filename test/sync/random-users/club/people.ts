@@ -12,6 +12,12 @@ import type { World } from './world.ts';
 /** The words with which a notice says that a change is, or may be, another user's. */
 const saysOthers = /become yours|before the personal link was opened|is by another member/;
 
+interface SignOutChoice {
+  readonly forgetUser: boolean;
+  readonly keepUser?: boolean;
+  readonly discard: boolean;
+}
+
 export class People {
   /** The devices whose data is gone, with the browsers that were connected when they signed out. */
   readonly departures: { readonly device: HostId; readonly witnesses: readonly Browser[] }[] = [];
@@ -166,14 +172,15 @@ export class People {
   }
 
   /** Resolves with whether the browser has signed out. */
-  async signOut(tab: Tab, { forgetUser, discard }: { forgetUser: boolean; discard: boolean }): Promise<boolean> {
+  async signOut(tab: Tab, { forgetUser, discard, keepUser = false }: SignOutChoice): Promise<boolean> {
     const { id, journal, authors, links } = this.#world;
     const { browser } = tab;
     if (id === null || (forgetUser && !tab.isJudged)) return false;
     const witnesses = discard ? [] : this.#connectedTo(tab);
     // 1.0.0-rc.1 has no such option. Its sign-out is held to that promise only to test the check.
-    const options = forgetUser && tab.build === 'today' ? { forgetUser, discard } : { id, discard };
-    journal.tell(`${tab.name} signs out with ${JSON.stringify({ forgetUser, discard })}`);
+    const isToday = tab.build === 'today';
+    const options = forgetUser && isToday ? { forgetUser, discard } : { id, discard, ...(isToday && { keepUser }) };
+    journal.tell(`${tab.name} signs out with ${JSON.stringify({ forgetUser, keepUser, discard })}`);
     const error = await tab.run(({ signOut }) =>
       signOut(options).then(
         () => null,
@@ -186,7 +193,7 @@ export class People {
       links.confirm(browser, []);
       this.#depart(browser, error === null ? witnesses : []);
     }
-    if (error === null && forgetUser) authors.forgetsUser(browser);
+    if (error === null && (forgetUser || (isToday && !keepUser))) authors.forgetsUser(browser);
     journal.count(error === null ? (forgetUser ? 'sign-out that forgets the user' : 'sign-out') : 'refused sign-out');
     return error === null;
   }

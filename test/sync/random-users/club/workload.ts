@@ -312,7 +312,11 @@ export class Workload {
   async #signOut(tab: Tab, forgetUser: boolean): Promise<void> {
     const { dice } = this.#world;
     const people = this.#people;
-    if (!(await people.signOut(tab, { forgetUser, discard: dice.chance(0.3) })) || dice.chance(0.3)) return;
+    if (
+      !(await people.signOut(tab, { forgetUser, discard: dice.chance(0.3), keepUser: dice.chance(0.3) })) ||
+      dice.chance(0.3)
+    )
+      return;
     const invite = await people.invite();
     if (invite !== undefined && dice.chance(0.4)) tab.open(invite);
     else await this.#follow(tab.browser, invite);
