@@ -1,4 +1,4 @@
-/** `signOut` with `forgetUser` in the real tabs of one browser, some of which run 1.0.0-rc.1. */
+/** Which user the real tabs of one browser are after `signOut`, some of which run 1.0.0-rc.1. */
 import { openBrowser } from '../scripts/shared/chromium.ts';
 import { Firefox } from './firefox.ts';
 import { test as base, expect } from './fixtures.ts';
@@ -69,6 +69,29 @@ for (const engine of ['Chromium', 'Firefox'] as const) {
       expect(await stopped(tab)).toBe('SIGNED_OUT');
       expect(hosts).not.toContain(await create(tab, kind));
     }
+  });
+
+  test(`all tabs have one new key in a signed-out group, and the old one in others, in ${engine}${tier}`, async ({
+    visit,
+  }) => {
+    const [first, second] = [await visit('library'), await visit('library')];
+    // This group keeps the host of the second tab open, with the key that it has read at its start.
+    const host = await create(second);
+    await create(first);
+    const invite = await first.evaluate(() => group.invite);
+    const join = (tab: Tab): Promise<string> =>
+      tab.evaluate(async (given = '') => {
+        const joined = await flotilla.joinGroup({ ...options, invite: given, immediate: true });
+        return joined.status().member.id.split('.')[0] ?? '';
+      }, invite);
+    const keys = [await join(second)];
+    for (let i = 0; i < 2; i++) {
+      await first.evaluate(() => flotilla.signOut({ id: group.id, discard: true }));
+      keys.push(await join(second));
+      expect(await join(first)).toBe(keys.at(-1));
+    }
+    expect([keys[0], new Set(keys).size]).toEqual([host, 3]);
+    expect(await second.evaluate(() => group.propose('next'))).toBe(2);
   });
 
   for (const member of ['browser', 'tab']) {
