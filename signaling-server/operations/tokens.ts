@@ -19,11 +19,16 @@ export function acceptTokens(tokens: readonly string[]): (request: IncomingMessa
 /**
  * Returns a request's bearer token, or null. It is taken from the `Authorization` header; else from a `bearer.TOKEN`
  * subprotocol, because browsers cannot set WebSocket headers; else from `?access_token=`, which proxies may log. A `+`
- * in the query is read as a plus sign, as in base64, rather than as a space.
+ * in the query is read as a plus sign, as in base64, rather than as a space. The scheme `Bearer-Escaped` and the
+ * subprotocol `bearer-escaped.` carry a percent-encoded token.
  */
 export function bearerToken({ headers, url = '' }: Pick<IncomingMessage, 'headers' | 'url'>): string | null {
-  const query = url.replace(/^[^?]*\??/, '').replaceAll('+', '%2B');
-  const [, fromHeader] = /^bearer +(\S+)$/i.exec(headers.authorization ?? '') ?? [];
-  const [, fromProtocol] = /(?:^|,) *bearer\.([^\s,]+)/.exec(headers['sec-websocket-protocol'] ?? '') ?? [];
-  return fromHeader ?? fromProtocol ?? new URLSearchParams(query).get('access_token');
+  const fromHeader = /^bearer(-escaped)? +(\S+)$/i.exec(headers.authorization ?? '');
+  const fromProtocol = /(?:^|,) *bearer(-escaped)?\.([^\s,]+)/.exec(headers['sec-websocket-protocol'] ?? '');
+  const [, escaped, token] = fromHeader ?? fromProtocol ?? [];
+  if (token === undefined) return tokenInQuery(url.replace(/^[^?]*\??/, ''));
+  return escaped === undefined ? token : tokenInQuery(`access_token=${token}`);
 }
+
+const tokenInQuery = (query: string): string | null =>
+  new URLSearchParams(query.replaceAll('+', '%2B')).get('access_token');

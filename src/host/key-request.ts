@@ -1,7 +1,7 @@
 /** Asks a server for its public key: a GET of its path answers with its address, `wss://HOST/PATH#KEY`. */
 import { unlessAborted } from '../group/calls.ts';
 import { isServerAddress } from '../identity/invite.ts';
-import { askToken, fitsHeader, TokenFailure, withQueryToken } from '../transport/signaling/access-token.ts';
+import { askToken, authorizationWith, TokenFailure } from '../transport/signaling/access-token.ts';
 import type { ServerRefusal, TokenSource } from '../transport/transport.ts';
 import type { Platform } from './platform.ts';
 
@@ -38,12 +38,10 @@ export async function requestKey(request: KeyRequest): Promise<KeyAnswer> {
 async function send(request: KeyRequest, signal: AbortSignal): Promise<Response> {
   const { address, clock } = request;
   const token = request.token && (await askToken(request.token, (ms, callback) => clock.after(ms, callback)));
-  const isInHeader = token !== undefined && fitsHeader(token);
-  const url = token === undefined || isInHeader ? address : withQueryToken(address, token);
-  const headers = { accept: addressMediaType, ...(isInHeader && { authorization: `Bearer ${token}` }) };
+  const headers = { accept: addressMediaType, ...(token !== undefined && { authorization: authorizationWith(token) }) };
   // The page seals the group's secret for this key, so it must come from neither a cache nor another origin.
   const init = { headers, signal, cache: 'no-store', mode: 'same-origin' } as const;
-  return (request.fetch ?? fetch)(url.replace(/^ws/, 'http'), init);
+  return (request.fetch ?? fetch)(address.replace(/^ws/, 'http'), init);
 }
 
 async function answerOf(response: Response): Promise<KeyAnswer> {

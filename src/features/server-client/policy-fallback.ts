@@ -1,6 +1,6 @@
 /** Repeats a page's request over a WebSocket if a Content Security Policy has blocked it. Used by `postToServer`. */
 import type { Clock } from '../../clock.ts';
-import { fitsSubprotocol, withQueryToken } from '../../transport/signaling/access-token.ts';
+import { protocolWith } from '../../transport/signaling/access-token.ts';
 import { decodeResponse, protocolsFor, requestProtocol } from './socket-request.ts';
 
 /** The policy blocks the request, and the server does not answer it over a WebSocket either. */
@@ -45,13 +45,8 @@ export async function unlessBlocked(request: BlockableRequest, post: () => Promi
 
 function postOverSocket({ url, body, token, signal }: BlockableRequest): Promise<Response> {
   signal.throwIfAborted();
-  // Proxies log URLs, so the token goes into a subprotocol if its characters allow that.
-  const isProtocol = token !== undefined && fitsSubprotocol(token);
-  const address = url.href.replace(/^http/, 'ws');
-  const socket = new WebSocket(token === undefined || isProtocol ? address : withQueryToken(address, token), [
-    ...protocolsFor(body),
-    ...(isProtocol ? [`bearer.${token}`] : []),
-  ]);
+  const protocols = [...protocolsFor(body), ...(token === undefined ? [] : [protocolWith(token)])];
+  const socket = new WebSocket(url.href.replace(/^http/, 'ws'), protocols);
   return new Promise<Response>((resolve, reject) => {
     const fail = (): void => reject(new PolicyFailure());
     signal.addEventListener('abort', () => reject(new Error('the request was aborted')));

@@ -1,6 +1,6 @@
 /** Sends a page's HTTP requests to its server, with the application's token and cookies. */
 import type { Clock } from '../../clock.ts';
-import { askToken, fitsHeader, tokenFor, withQueryToken } from '../../transport/signaling/access-token.ts';
+import { askToken, authorizationWith, tokenFor } from '../../transport/signaling/access-token.ts';
 import type { TokenOptions } from '../../transport/transport.ts';
 import { unlessBlocked } from './policy-fallback.ts';
 
@@ -31,13 +31,11 @@ export async function postToServer(request: ServerRequest): Promise<Response> {
   };
   signal.throwIfAborted();
   const token = source && (await askToken(source, startTimer));
-  const isInHeader = token !== undefined && fitsHeader(token);
-  const address = token === undefined || isInHeader ? signaling : withQueryToken(signaling, token);
-  const url = new URL(address.replace(/^ws/, 'http'));
+  const url = new URL(signaling.replace(/^ws/, 'http'));
   url.pathname = `${url.pathname.replace(/\/$/, '')}/${route}`;
   const headers = {
     'content-type': 'application/octet-stream',
-    ...(isInHeader && { authorization: `Bearer ${token}` }),
+    ...(token !== undefined && { authorization: authorizationWith(token) }),
   };
   const post = (credentials: 'include' | 'same-origin'): Promise<Response> =>
     (request.fetch ?? fetch)(url, { method: 'POST', headers, body, signal, credentials });
@@ -51,5 +49,5 @@ export async function postToServer(request: ServerRequest): Promise<Response> {
     const response = await post('same-origin');
     return response.status === 401 ? post('include').catch(() => response) : response;
   };
-  return unlessBlocked({ url, body, token: isInHeader ? token : undefined, clock, signal }, send);
+  return unlessBlocked({ url, body, token, clock, signal }, send);
 }

@@ -94,8 +94,7 @@ export class PageAccess {
       secrets = secretsOf(request, token);
       if (!this.allowsCookies(request) && removeAmbientCredentials(headers)) foreignOrigin = headers.get('origin');
       const shown = foreignOrigin === null ? incoming : incoming && withHeaders?.(incoming, headers);
-      if (token !== null && /^[!-~]+$/.test(token)) headers.set('authorization', `Bearer ${token}`);
-      const answer = authorize(new Request(url, { method, headers }), name, shown);
+      const answer = authorize(requestWith(token, url, method, headers), name, shown);
       page = this.#pageOf(await Promise.race([answer, timedOut]), token);
     } catch (error) {
       if (error === notNow) return this.#pageOf(notNow, null);
@@ -146,12 +145,34 @@ export class PageAccess {
   }
 }
 
-/** Returns the token and the cookie values of a request, also as they are encoded in its URL. */
+/**
+ * Returns the request for `authorize`, with the token in the same place however it has arrived. A token that no header
+ * can hold goes into the query of this copy, which never leaves the process.
+ */
+function requestWith(token: string | null, address: string, method: string, headers: Headers): Request {
+  if (token === null || token === '') return new Request(address, { method, headers });
+  const url = new URL(address);
+  if (/^[!-~]+$/.test(token)) {
+    headers.set('authorization', `Bearer ${token}`);
+  } else {
+    if (isBearer(headers.get('authorization'))) headers.delete('authorization');
+    url.searchParams.delete('access_token');
+    // `searchParams` would encode a space as `+`, which `bearerToken` reads as a plus sign.
+    url.search += `${url.search && '&'}access_token=${encodeURIComponent(token)}`;
+  }
+  return new Request(url, { method, headers });
+}
+
+const isBearer = (authorization: string | null): boolean => /^bearer(-escaped)? /i.test(authorization ?? '');
+
+/** Returns the token and the cookie values of a request, also as they are encoded in its URL or its headers. */
 function secretsOf({ url, headers }: Request, token: string | null): readonly string[] {
   const cookies = (headers.get('cookie') ?? '').split(';').map((pair) => pair.slice(pair.indexOf('=') + 1).trim());
   const [, encoded = ''] = /[?&]access_token=([^&]*)/.exec(url) ?? [];
+  const [, escaped = ''] = /bearer-escaped[ .]([^\s,]+)/i.exec([...headers.values()].join()) ?? [];
+  const tokens = token === null ? [] : [token, encodeURIComponent(token), encoded, escaped];
   // Short cookies, such as `1`, are no secrets, and masking them would garble the message.
-  return [token ?? '', encoded, ...cookies.filter(({ length }) => length > 3)].filter((secret) => secret !== '');
+  return [...tokens, ...cookies.filter(({ length }) => length > 3)].filter((secret) => secret !== '');
 }
 
 /** Describes an error without the request's secrets, or the parts of them that a parser's message may quote. */
@@ -178,8 +199,7 @@ function isSameOrigin({ url, headers }: Request): boolean {
  * has made the request. WebSockets are exempt from CORS, so any site could otherwise connect as the user who visits it.
  */
 function removeAmbientCredentials(headers: Headers): boolean {
-  const isAmbient = (name: string): boolean =>
-    headers.has(name) && (name === 'cookie' || !/^bearer /i.test(headers.get(name) ?? ''));
+  const isAmbient = (name: string): boolean => headers.has(name) && (name === 'cookie' || !isBearer(headers.get(name)));
   const found = ['cookie', 'authorization'].filter(isAmbient);
   for (const name of found) headers.delete(name);
   return found.length > 0;

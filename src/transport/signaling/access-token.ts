@@ -50,20 +50,19 @@ export async function askToken(source: TokenSource, after: After): Promise<strin
   throw new TokenFailure(message);
 }
 
-/** Returns whether a token has only the characters of a subprotocol (RFC 6455, 4.1), as a JWT and base64url do. */
-export const fitsSubprotocol = (token: string): boolean => /^[\w!#$%&'*+.^`|~-]+$/.test(token);
+/** Percent-encodes a token, so that it has only the characters of a subprotocol (RFC 6455, 4.1). */
+const escaped = (token: string): string => encodeURIComponent(token).replaceAll('(', '%28').replaceAll(')', '%29');
 
-/** Returns whether a token has only the characters that an `Authorization` header can carry. */
-export const fitsHeader = (token: string): boolean => /^[!-~]+$/.test(token);
+/**
+ * Returns the subprotocol that carries a token, because proxies log URLs and browsers cannot set a WebSocket's headers.
+ * A server echoes the first subprotocol, so offer another one before this.
+ */
+export const protocolWith = (token: string): string =>
+  /^[\w!#$%&'*+.^`|~-]+$/.test(token) ? `bearer.${token}` : `bearer-escaped.${escaped(token)}`;
 
-/** Returns an address with the token in its query, for a token that has characters which no header can carry. */
-export function withQueryToken(address: string, token: string): string {
-  const url = new URL(address);
-  url.searchParams.delete('access_token');
-  // `searchParams` would encode a space as `+`, which the server reads as a plus sign.
-  url.search += `${url.search && '&'}access_token=${encodeURIComponent(token)}`;
-  return url.href;
-}
+/** Returns the value of the `Authorization` header that carries a token. */
+export const authorizationWith = (token: string): string =>
+  /^[!-~]+$/.test(token) ? `Bearer ${token}` : `Bearer-Escaped ${escaped(token)}`;
 
 /** Returns the part of a signaling address that all names of its server share. */
 export const rootOf = (signaling: string): string => placeOf(signaling).replace(/\/g\/[\w-]+$/, '');

@@ -1,7 +1,7 @@
 /** Opens a signaling WebSocket that carries the application's access token. */
 import type { Clock } from '../../clock.ts';
 import type { TokenOptions } from '../transport.ts';
-import { askToken, fitsSubprotocol, tokenFor, withQueryToken } from './access-token.ts';
+import { askToken, protocolWith, tokenFor } from './access-token.ts';
 import type { WebSocketFactory } from './signaling-client.ts';
 
 /** Stands in for a WebSocket that cannot be opened before the token is known. */
@@ -57,11 +57,7 @@ async function dial(
     pending.onclose?.({ reason: 'token-failed' });
     return;
   }
-  let socket: WebSocket;
-  if (token === undefined) socket = openWebSocket(url);
-  // Proxies log URLs, but not headers. The server echoes the first subprotocol, so that is not the token.
-  else if (fitsSubprotocol(token)) socket = openWebSocket(url, ['flotilla', `bearer.${token}`]);
-  else socket = openWebSocket(withQueryToken(url, token));
+  const socket = token === undefined ? openWebSocket(url) : openWebSocket(url, ['flotilla', protocolWith(token)]);
   socket.binaryType = 'arraybuffer';
   socket.onmessage = (event) => pending.onmessage?.(event);
   socket.onclose = (event) => pending.onclose?.(event);

@@ -25,11 +25,10 @@ function blockedRequest(url: string, violation: object, token?: string): Promise
   });
 }
 
-test.each([
-  ['a subprotocol', 'plain.token', (request: Request) => request.headers.get('authorization')?.slice('Bearer '.length)],
-  ['the query', 'base64/token==', (request: Request) => new URL(request.url).searchParams.get('access_token')],
-])('repeats a blocked request, with its token in %s', async (_, token, tokenOf) => {
-  const server = await mount({ authorize: (request) => tokenOf(request) === token });
+test.each(['plain.token', 'base64/token=='])('repeats a blocked request, with %s in a subprotocol', async (token) => {
+  const server = await mount({
+    authorize: ({ url, headers }) => headers.get('authorization') === `Bearer ${token}` && !url.includes('?'),
+  });
   const url = server.at('/sync/keep');
   expect(await (await blockedRequest(url, {}, token)).text()).toContain('not sealed for this server');
   expect((await blockedRequest(url, {}, 'wrong')).status).toBe(401);

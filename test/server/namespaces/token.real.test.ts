@@ -21,9 +21,9 @@ async function recording(accepts: (token: string | null) => boolean, options: Se
   const seen: { readonly method: string; readonly token: string | null; readonly isInUrl: boolean }[] = [];
   const server = await mount({
     ...options,
-    authorize({ url, method, headers }) {
+    authorize({ url, method, headers }, _name, incoming) {
       const token = bearerToken({ url, headers: Object.fromEntries(headers) });
-      seen.push({ method, token, isInUrl: url.includes('access_token') });
+      seen.push({ method, token, isInUrl: incoming?.url?.includes('access_token') !== false });
       return accepts(token);
     },
   });
@@ -36,31 +36,52 @@ function silenceWarnings() {
   return warn;
 }
 
-test.each([
-  ['eyJh.eyJz-_.c2ln', false, false],
-  ['a+b/c==', true, false],
-  ['pass wörd & #100%', true, true],
-])('the token %s arrives intact, and is not stored or reported', async (text, inSocketUrl, inPostUrl) => {
+const tokens = ['eyJh.eyJz-_.c2ln', 'a+b/c==', '(a,b)%41', ' pass wörd & #100% 🔑\n'];
+
+test.each(tokens)('the token %j arrives intact, and is not in a URL, stored or reported', async (text) => {
   const { address, seen } = await recording((token) => token === text);
   const host = await visitor();
   const group = await host.create(list, signalingOf(address), { token: () => Promise.resolve(text) });
   await kept(group);
   expect(seen.slice(0, 2)).toEqual([
-    { method: 'GET', token: text, isInUrl: inSocketUrl },
-    { method: 'POST', token: text, isInUrl: inPostUrl },
+    { method: 'GET', token: text, isInUrl: false },
+    { method: 'POST', token: text, isInUrl: false },
   ]);
   const outputs = [await host.groups(), decodeInvite(group.invite), group.status(), await group.diagnose()];
   const output = inspect(outputs, { depth: null });
   for (const secret of [text, 'access_token']) expect(output).not.toContain(secret);
 });
 
-test('a signaling server gets the token', async () => {
+test('`authorize` reads a token that fits no header from the query of its own copy of the request', async () => {
+  const text = 'pass wörd +';
+  const { flotilla } = await mount({
+    authorize: ({ url, headers }) =>
+      !headers.has('authorization') && new URL(url).searchParams.get('access_token') === text,
+  });
+  await using group = await createGroup({ ...common, server: flotilla.address(), token: () => text });
+  expect(group.status().server?.isHosted).toBe(true);
+});
+
+test('the log masks an escaped token that `authorize` quotes', async () => {
+  const problems: unknown[] = [];
+  const { flotilla } = await mount({
+    log: ({ problem }) => problems.push(problem),
+    authorize({ headers }) {
+      throw new Error(`cannot read ${headers.get('sec-websocket-protocol')}`);
+    },
+  });
+  await (await visitor()).create(list, signalingOf(flotilla.address()), { token: () => '(top/top)' });
+  await expect.poll(() => problems.join(), polling).toContain('cannot read');
+  expect(problems.join()).not.toContain('top');
+});
+
+test.each(tokens)('a signaling server gets the token %j', async (text) => {
   const server = await createSignalingServer({
     ...{ host: '127.0.0.1', port: 0 },
-    authorize: (request) => bearerToken(request) === 'sesame',
+    authorize: (request) => bearerToken(request) === text && request.url === '/',
   });
   onTestFinished(() => server.close());
-  await using group = await createGroup({ ...common, signaling: server.url, token: () => 'sesame' });
+  await using group = await createGroup({ ...common, signaling: server.url, token: () => text });
   await expect.poll(() => group.status().signaling, polling).toBe('connected');
 });
 
