@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 /** The `flotilla-signaling` command, which runs a signaling server. */
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import { missingIceServers } from './ice-servers.ts';
 import { extraOptions, type ExtraValues, loadExtras } from './operations/command.ts';
 import { writeLines } from './operations/output.ts';
 import { defaultSignalingServerOptions, type Limits, limits } from './options.ts';
@@ -48,8 +49,8 @@ for (const option of options) {
 const values = command.parse().opts<Limits & { host: string; port: number } & ExtraValues>();
 
 try {
-  const extras = await loadExtras(values, values.host);
-  const server = await createSignalingServer({ ...values, ...extras.options });
+  const extras = await loadExtras(values);
+  const server = await createSignalingServer({ ...values, iceServers: null, ...extras.options });
   // With a log, the server has reported this.
   const problem = values.logLevel === undefined ? originsProblem(values.allowedOrigins ?? null) : null;
   if (problem !== null) writeLines(process.stderr, `flotilla-signaling: ${problem}`);
@@ -65,6 +66,7 @@ try {
     });
   }
   console.log(`The signaling server listens on ${server.url}`);
+  if (values.iceServers === undefined) console.log(`Note: ${missingIceServers('--ice-servers')}`);
   await extras.started(server);
 } catch (error) {
   const isUsage = error instanceof CommanderError || (error as SignalingServerError).code === 'INVALID_ARGUMENT';

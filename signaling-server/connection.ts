@@ -185,12 +185,14 @@ export class Connection implements Peer, SuspendableConnection {
     this.#nextQueued = null;
     if (this.#topics.size === 0) this.#topiclessSince = this.#options.clock.now();
     this.#extension ??= topics.extend?.(this);
+    const { iceServers } = this.#options;
     this.send({
       type: 'welcome',
       protocol: protocolVersion,
       peer: this.name,
       relaysToAll: true,
       ...(member && { member }),
+      ...(iceServers && { iceServers }),
     });
   }
 

@@ -6,6 +6,7 @@ export {
   type ServerEvent,
   type SignalingServerOptions,
 } from './options.ts';
+export type { AnnouncedIceServer } from './ice-servers.ts';
 export type {
   ClientMessage,
   ErrorCode,

@@ -2,6 +2,7 @@
  * The options of the signaling server: its limits, and the hooks for TLS, authorization, proxies, logging and Redis.
  */
 import type { IncomingMessage, Server } from 'node:http';
+import { type AnnouncedIceServer, iceServersProblem } from './ice-servers.ts';
 import type { ClientMessage, ErrorCode, PeerName } from './protocol.ts';
 import type { Topics } from './topics.ts';
 
@@ -68,6 +69,11 @@ export interface SignalingServerOptions extends Limits {
    */
   readonly allowedOrigins: readonly string[] | ((origin: string) => boolean) | null;
   /**
+   * The STUN and TURN servers to announce to every accepted client. A page's own `iceServers` overrides them. Default:
+   * null, which announces none.
+   */
+  readonly iceServers: readonly AnnouncedIceServer[] | null;
+  /**
    * The HTTP server to listen with; pass a `node:https` server for TLS. Default: null, which creates a plain HTTP
    * server.
    */
@@ -99,6 +105,7 @@ export const defaultSignalingServerOptions: SignalingServerOptions = {
   host: '127.0.0.1',
   port: 8787,
   allowedOrigins: null,
+  iceServers: null,
   http: null,
   topics: null,
   addressOf: ({ socket }) => socket.remoteAddress ?? '',
@@ -124,6 +131,8 @@ export function completeOptions(given: Partial<SignalingServerOptions>): Signali
   for (const [name, byDefault] of Object.entries({ ...defaultSignalingServerOptions } as Record<string, unknown>)) {
     const value = (options[name] ??= byDefault);
     if (name === 'allowedOrigins' && typeof value === 'function') continue;
+    const problem = name === 'iceServers' && value !== null ? iceServersProblem(value) : null;
+    if (problem !== null) throw new TypeError(`${name} ${problem}`);
     const [least, most] = name === 'port' ? [0, 65_535] : [1, 1e9];
     if (typeof value !== typeof byDefault || value === '') {
       throw new TypeError(

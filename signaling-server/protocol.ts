@@ -2,6 +2,7 @@
  * The signaling protocol: JSON text messages over a WebSocket. signaling-protocol.md
  * describes the same messages in tables. The client in `src/transport/signaling` imports these types.
  */
+import type { AnnouncedIceServer } from './ice-servers.ts';
 
 /** The protocol version, incremented for changes that are incompatible with older clients. */
 export const protocolVersion = 1;
@@ -79,6 +80,8 @@ export type ServerMessage =
       readonly member?: ServerMember;
       /** Whether the server accepts a `relay` to `*`, which greets the peers of a topic. */
       readonly relaysToAll?: boolean;
+      /** The STUN and TURN servers for a client whose application has named none. */
+      readonly iceServers?: readonly AnnouncedIceServer[];
     }
   /** The response to `join`. Lists the peers already in the topic, in the order in which they joined. */
   | {

@@ -9,6 +9,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { Server as TlsServer } from 'node:tls';
 import { SignalingEndpoint } from './endpoint.ts';
 import { chooseUpgrades, hostToListenOn, isWebSocket, onCloseCall } from './http-hooks.ts';
+import { isLoopback, missingIceServers } from './ice-servers.ts';
 import { completeOptions, type SignalingServerOptions } from './options.ts';
 import { originsProblem } from './origins.ts';
 import { LocalTopics, type Topics } from './topics.ts';
@@ -92,6 +93,9 @@ class RunningServer implements SignalingServer {
     if (!this.#topics.isAvailable) throw new Error('the shared topic registry is unavailable');
     const text = originsProblem(options.allowedOrigins);
     if (text !== null) options.report({ type: 'notice', text });
+    if (options.iceServers === null && !isLoopback(options.host)) {
+      options.report({ type: 'notice', text: missingIceServers('iceServers') });
+    }
     this.#endpoint = new SignalingEndpoint(options);
   }
 

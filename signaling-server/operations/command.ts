@@ -6,12 +6,14 @@ import { InvalidArgumentError, Option } from 'commander';
 import { checkVersion, type OptionalPeer } from '../optional-peers.ts';
 import type { ServerEvent, SignalingServerOptions } from '../options.ts';
 import type { SignalingServer } from '../server.ts';
+import { readIceServersFlag } from './ice-servers-flag.ts';
 import { escapeLine, writeLines } from './output.ts';
 import { createTlsServer, type ReloadListener } from './tls-server.ts';
 import { readTokenFile } from './token-file.ts';
 
 export interface ExtraValues {
   readonly allowedOrigins?: readonly string[];
+  readonly iceServers?: string;
   readonly tokenFile?: string;
   readonly trustProxy?: readonly string[];
   readonly tlsCert?: string;
@@ -36,6 +38,10 @@ export function extraOptions(wholeNumber: (text: string) => number): Option[] {
       '--allowed-origins <list>',
       'comma-separated origins that may connect, such as https://example.org or https://*.example.org',
     ).argParser(list),
+    new Option(
+      '--ice-servers <urls-or-file>',
+      'what pages use to connect across networks: comma-separated STUN URLs, or a JSON file of STUN and TURN servers',
+    ),
     new Option('--token-file <file>', 'file of accepted bearer tokens, one per line'),
     new Option(
       '--trust-proxy <list>',
@@ -47,7 +53,10 @@ export function extraOptions(wholeNumber: (text: string) => number): Option[] {
     new Option('--redis-prefix <text>', 'prefix of all Redis keys and channels').default('flotilla:'),
     new Option('--redis-ttl-ms <n>', 'heartbeat timeout of a server').default(15_000).argParser(wholeNumber),
     new Option('--metrics-port <n>', 'port for Prometheus metrics at /metrics').argParser(wholeNumber),
-    new Option('--metrics-host <address>', 'address for --metrics-port, which has no authentication (default: --host)'),
+    new Option(
+      '--metrics-host <address>',
+      'address for --metrics-port, which has no authentication (default: 127.0.0.1)',
+    ),
     new Option('--log-level <level>', 'write JSON logs of this level and above to stdout').choices([
       'debug',
       'info',
@@ -77,16 +86,16 @@ const logReload: ReloadListener = (problem) => {
  */
 export async function loadExtras(
   values: ExtraValues,
-  host: string,
   certificateReloaded: ReloadListener = logReload,
 ): Promise<Extras> {
-  const { tokenFile, trustProxy, tlsCert, tlsKey, redis, metricsPort, metricsHost = host, logLevel } = values;
+  const { tokenFile, trustProxy, tlsCert, tlsKey, redis, metricsPort, metricsHost = '127.0.0.1', logLevel } = values;
   const reports: ((event: ServerEvent) => void)[] = [];
   const report = (event: ServerEvent): void => {
     for (const each of reports) each(event);
   };
   const options: { -readonly [Name in keyof SignalingServerOptions]?: SignalingServerOptions[Name] } = { report };
   let started: Extras['started'] = () => Promise.resolve();
+  if (values.iceServers !== undefined) options.iceServers = readIceServersFlag(values.iceServers);
   if (tokenFile !== undefined) {
     const { acceptTokens } = await import('./tokens.ts');
     options.authorize = acceptTokens(readTokenFile(tokenFile));

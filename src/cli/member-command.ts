@@ -47,7 +47,7 @@ export async function runMembers(
     'classic-level': () => import('classic-level'),
     'node-datachannel': () => import('node-datachannel'),
   });
-  const iceServers = options.iceServers === undefined ? [] : watchedServers(options.iceServers, log);
+  const iceServers = options.iceServers === undefined ? undefined : watchedServers(options.iceServers, log);
   const database = await openDatabase(directory, log, ending);
   if (database === null) return 0;
   try {

@@ -4,6 +4,7 @@ import { statSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { missingIceServers } from '../../signaling-server/ice-servers.ts';
 import { extraOptions, type ExtraValues, loadExtras } from '../../signaling-server/operations/command.ts';
 import { RaftError } from '../errors.ts';
 import type { TimingOptions } from '../member/timing-option.ts';
@@ -29,7 +30,7 @@ export interface ServeOptions
   extends
     StoreOptions,
     TimingOptions,
-    Pick<ExtraValues, 'allowedOrigins' | 'tokenFile' | 'trustProxy' | 'tlsCert' | 'tlsKey'> {
+    Pick<ExtraValues, 'allowedOrigins' | 'iceServers' | 'tokenFile' | 'trustProxy' | 'tlsCert' | 'tlsKey'> {
   readonly port: number;
   readonly host?: string;
   readonly url?: string;
@@ -58,7 +59,14 @@ export interface ServeOptions
 }
 
 /** The options shared with `flotilla-signaling`. */
-const shared: ReadonlySet<string> = new Set(['allowed-origins', 'token-file', 'trust-proxy', 'tls-cert', 'tls-key']);
+const shared: ReadonlySet<string> = new Set([
+  'allowed-origins',
+  'ice-servers',
+  'token-file',
+  'trust-proxy',
+  'tls-cert',
+  'tls-key',
+]);
 
 function parseAmount(text: string): number {
   const amount = Number(text);
@@ -221,6 +229,10 @@ async function run(options: ServeOptions, hasData: boolean): Promise<number> {
   const server = await startServer(store, init);
   try {
     log({ event: 'listening', address: server.address }, `listening; connect with server: '${server.address}'`);
+    if (options.iceServers === undefined) {
+      const message = missingIceServers('--ice-servers');
+      log({ event: 'no-ice-servers', message }, message);
+    }
     if (options.metricsPort !== undefined) {
       const { port } = (
         await serveMetrics(server.members, options.metricsPort, options.metricsHost)
@@ -256,7 +268,7 @@ async function initOf(options: ServeOptions, log: Log): Promise<Omit<ServerInit,
     );
   };
   const logOwnProblem = problemLog(logProblem, '');
-  const extras = await loadExtras({ ...given, redisPrefix: '', redisTtlMs: 0 }, host, (problem) =>
+  const extras = await loadExtras({ ...given, redisPrefix: '', redisTtlMs: 0 }, (problem) =>
     logOwnProblem('certificate', problem && `keeping the previous certificate: ${problem}`),
   );
   if (url !== undefined && allowedOrigins === null && tokenFile === undefined) {
@@ -269,6 +281,8 @@ async function initOf(options: ServeOptions, log: Log): Promise<Omit<ServerInit,
     options.postgres === undefined ? options.data : undefined,
     options.backup,
     tokenFile,
+    // The file can contain TURN credentials.
+    options.iceServers,
     options.tlsCert,
     options.tlsKey,
   ].filter((path) => path !== undefined);

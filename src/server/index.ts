@@ -1,4 +1,5 @@
 /** `flotilla/server`: connects pages and hosts their groups inside your own Node HTTP server. */
+import { missingIceServers } from '../../signaling-server/ice-servers.ts';
 import { messageOf, type SuggestCommand } from './hosting/catalog/server-settings.ts';
 import { requirePackages, rethrow } from '../optional-package.ts';
 import { LevelDatabase } from '../storage/key-value/leveldb.ts';
@@ -9,7 +10,7 @@ import { nodePlatform } from './node/node-platform.ts';
 import { NodeServer } from './node/node-server.ts';
 import { openServers } from './node/open-servers.ts';
 import { openPostgres } from './stores/postgres/open-postgres.ts';
-import { describeEvent, type ServerLog } from './namespaces/problem-log.ts';
+import { describeEvent, problemLog, type ServerLog } from './namespaces/problem-log.ts';
 import { serverLogOf } from './namespaces/server-logger.ts';
 import { defaultUrl, type ServerOptions, settingsOf, validateServerOptions } from './server-options.ts';
 import { ServerUrl } from './node/server-url.ts';
@@ -53,6 +54,10 @@ export async function createServer(options: ServerOptions = {}): Promise<Flotill
   const shared = read.store !== undefined && 'pool' in read.store ? read.store : null;
   const hasAdminSocket = shared === null && canListenForAdmin(given.data);
   const settings = hasAdminSocket ? given : { ...given, suggest: suggestCall };
+  const serverUrl = new ServerUrl(url, read.mountPath);
+  if (read.iceServers === undefined) {
+    serverUrl.whenPublic(() => problemLog(log, '')('iceServers', missingIceServers('`iceServers`, or [] for none')));
+  }
   const server = await NodeServer.open({
     settings,
     authorize,
@@ -60,8 +65,8 @@ export async function createServer(options: ServerOptions = {}): Promise<Flotill
     logger,
     onOpen: read.onOpen,
     machines: read.machines,
-    url: new ServerUrl(url, read.mountPath),
-    signaling: { ...limits, allowedOrigins, ...(addressOf && { addressOf }) },
+    url: serverUrl,
+    signaling: { ...limits, allowedOrigins, iceServers: read.iceServers ?? null, ...(addressOf && { addressOf }) },
     openStore: async () => {
       if (shared !== null) return openPostgres(shared, { clock: nodePlatform().clock, log });
       await requirePackages('a server', { 'classic-level': () => import('classic-level').catch(rethrow) });

@@ -1,6 +1,7 @@
 /** The options of `createServer`, their validation and their defaults. */
 import type { IncomingMessage } from 'node:http';
 import { resolve } from 'node:path';
+import { iceServersProblem } from '../../signaling-server/ice-servers.ts';
 import { type LimitName, limits, type Limits } from '../../signaling-server/options.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import {
@@ -16,6 +17,7 @@ import {
 } from '../arguments.ts';
 import { type Logger, validateLogger } from '../host/logger.ts';
 import { type TimingOptions, validateTiming } from '../member/timing-option.ts';
+import type { IceServer } from '../transport/network/connection.ts';
 import { compactionEvery, type ServerSettings } from './hosting/catalog/server-settings.ts';
 import { type PostgresOption, postgres } from './stores/postgres/postgres-option.ts';
 import { validateHibernateAfter } from './namespaces/hibernation/hibernation.ts';
@@ -72,6 +74,11 @@ export interface ServerOptions {
    * `authorize` gets only the cookies of the server's own origin.
    */
   readonly allowedOrigins?: readonly string[] | ((origin: string) => boolean);
+  /**
+   * The STUN and TURN servers to announce to every accepted page, for direct links across networks. A page's own
+   * `iceServers` overrides them. By default there are none, and a server that other computers can reach logs that.
+   */
+  readonly iceServers?: readonly IceServer[];
   /** Returns a client's IP address, for the limits per address. Default: the socket's remote address. */
   readonly addressOf?: (request: IncomingMessage) => string;
   /** The limits on connections and signaling messages. They apply to each process. */
@@ -141,6 +148,12 @@ const validateStore: Validator = <Value>(given: Value, name?: string): Value => 
   return postgres(pool, { ...rest, address: address ?? undefined }) as Value;
 };
 
+const validateIceServerList: Validator = (given, name) => {
+  const problem = iceServersProblem(given);
+  if (problem !== null) throw invalid(`${name} ${problem}`);
+  return given;
+};
+
 export const serverValidators: Validators<ServerOptions> = {
   url: validateUrl,
   mountPath: validateMountPath,
@@ -149,6 +162,7 @@ export const serverValidators: Validators<ServerOptions> = {
   onOpen: validateFunction,
   machines: validateFunction,
   allowedOrigins: validateOrigins,
+  iceServers: validateIceServerList,
   addressOf: validateFunction,
   limits: callOptions<Limits>(limitValidators as Record<LimitName, Validator>),
   maxGroups: positive,

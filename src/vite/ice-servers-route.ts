@@ -1,18 +1,10 @@
 /** Serves the plugin's `iceServers` at the path where a page of the signaling Worker fetches them. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { validator, type Validator } from '../arguments.ts';
 import type { IceServer } from '../transport/network/connection.ts';
 
 export type Middleware = (request: IncomingMessage, response: ServerResponse, next: () => void) => void;
 
 const path = /^\/ice-servers\/?(\?|$)/;
-
-const hasUrls = (server: unknown): boolean => typeof server === 'object' && server !== null && 'urls' in server;
-
-export const validateIceServerList: Validator = validator(
-  "a list such as [] or [{ urls: 'stun:stun.example.org' }]",
-  (given) => Array.isArray(given) && given.every(hasUrls),
-);
 
 export function iceServersRoute(servers: readonly IceServer[]): Middleware {
   const headers = { 'content-type': 'application/json', 'cache-control': 'no-store' };

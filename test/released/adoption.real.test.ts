@@ -65,7 +65,7 @@ test('a project of fece9267 follows the printed edits, deploys an edit, and keep
   symlinkSync(resolve('node_modules/node-datachannel'), project.at('node_modules/node-datachannel'));
   const today = (await importFile(project.at('node_modules/flotilla/dist/lib/src/node/index.js'))) as typeof NodeEntry;
   const database = await today.LevelDatabase.open(stored);
-  const host = await today.openNodeHost({ database });
+  const host = await today.openNodeHost({ database, iceServers: [] });
   try {
     const [record] = await host.groups();
     assert(record);

@@ -32,7 +32,9 @@ test('keeps a room, a link and a released page through a deployment, a rollback 
 
   await workerd.deploy(hostingEntry);
   const server = await workerd.address('/signaling');
-  const page = await opened(today.joinGroup({ machine: list, invite, server, directory: temporaryFolder() }));
+  const page = await opened(
+    today.joinGroup({ machine: list, invite, server, iceServers: [], directory: temporaryFolder() }),
+  );
   const isLedByServer = (): boolean => ![null, page.memberId, oldPage.memberId].includes(page.status().member.leader);
   await expect.poll(isLedByServer).toBe(true);
   await oldPage.propose('hosted', patient);
@@ -58,7 +60,12 @@ test('keeps a room, a link and a released page through a deployment, a rollback 
 test("the released hosting Worker and today's continue each other's group, under pages of both", async () => {
   const releasedWorker = workerEntry('', 'hostingWorker', releasedEntry('edge/index.js'));
   const workerd = await startWorker(releasedWorker);
-  const common = { server: await workerd.address('/signaling'), storage: 'memory', earlyCommit: true } as const;
+  const common = {
+    server: await workerd.address('/signaling'),
+    storage: 'memory',
+    iceServers: [],
+    earlyCommit: true,
+  } as const;
   const old = { ...common, machine: listBy(released.defineMachine) };
   const oldPage = await opened(released.createGroup(old));
   await expect.poll(() => ![null, oldPage.memberId].includes(oldPage.status().member.leader)).toBe(true);
@@ -86,7 +93,12 @@ test.each(releasesSince('03f91977'))(
     // The Worker's name is a part of the path of its objects.
     const workerd = await startWorker(workerEntry(), { prepare, config: { name: 'counter' } });
     const place = { invite: readFileSync(join(folder, 'invite'), 'utf8'), server: await workerd.address('/signaling') };
-    const page = await today.joinGroup({ ...place, machine: notesBy(defineMachine), storage: 'memory' });
+    const page = await today.joinGroup({
+      ...place,
+      iceServers: [],
+      machine: notesBy(defineMachine),
+      storage: 'memory',
+    });
     onTestFinished(() => page.close());
     await page.propose('today', patient);
     expect(page.state).toEqual(['one', 'two', 'three', 'today']);

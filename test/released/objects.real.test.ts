@@ -20,7 +20,14 @@ test('the objects of c185246a keep their groups, accounts and feed', async () =>
 
   const { address: server } = await workerd.act<{ readonly address: string }>('open', 'signed');
   const signIn = (user: string) =>
-    openRoom({ name: 'signed', machine: signedList, server, storage: 'memory', token: () => `editor.${user}` });
+    openRoom({
+      name: 'signed',
+      machine: signedList,
+      server,
+      storage: 'memory',
+      iceServers: [],
+      token: () => `editor.${user}`,
+    });
   await expect(signIn('eve')).rejects.toMatchObject({ code: 'REMOVED' });
   const ann = await signIn('ann');
   onTestFinished(() => ann.close());

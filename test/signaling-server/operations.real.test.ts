@@ -187,8 +187,8 @@ describe('the CLI', () => {
 
   // Only Linux routes all of 127.0.0.0/8 to the loopback interface.
   test.runIf(process.platform === 'linux').each([
-    [[], '127.0.0.2'],
-    [['--metrics-host', '127.0.0.1'], '127.0.0.1'],
+    [[], '127.0.0.1'],
+    [['--metrics-host', '127.0.0.3'], '127.0.0.3'],
   ])('with %j, serves metrics on %s', { timeout: 30_000 }, async (flags, address) => {
     const command = new Command(['--host', '127.0.0.2', '--port', '0', '--metrics-port', '0', ...flags]);
     const metrics = await command.until(/(?<=metrics are at )\S+/);

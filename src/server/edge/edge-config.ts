@@ -19,6 +19,7 @@ import { prefixOf, validateMountPath, validateOrigins, validateUrl } from '../na
 import { describeEvent, problemLog, type ServerLog } from '../namespaces/problem-log.ts';
 import { serverLogOf } from '../namespaces/server-logger.ts';
 import type { EdgeLimits, EdgeOptions } from './edge-server.ts';
+import { cloudflareStun } from './signaling/ice-servers.ts';
 
 type Options = EdgeOptions<unknown>;
 
@@ -102,7 +103,7 @@ export function configOf(given: Options): EdgeConfig {
     log,
     logger: options.logger,
     // An object cannot send pings, and a hidden page may be silent for a minute.
-    signaling: completeOptions({ pingMs: 60_000, ...options.limits }),
+    signaling: completeOptions({ pingMs: 60_000, iceServers: cloudflareStun, ...options.limits }),
     settings: {
       data: '',
       suggest: (operation, id, name) => `backend(env).${operation}(${JSON.stringify({ name, id })})`,

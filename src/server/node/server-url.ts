@@ -1,5 +1,6 @@
 /** The URL at which pages reach a server: as configured, or else derived from the attached HTTP server. */
 import type { Server } from 'node:net';
+import { isLoopback } from '../../../signaling-server/ice-servers.ts';
 import { listeningUrl } from '../../../signaling-server/server.ts';
 import { invalid } from '../../arguments.ts';
 import { prefixOf } from '../namespaces/http-options.ts';
@@ -17,6 +18,7 @@ export class ServerUrl {
   readonly mountPath: string;
   #origin: string | null;
   #http: Server | null = null;
+  #followed: (http: Server) => void = () => undefined;
 
   /** @param given a value that `validateUrl` accepts */
   constructor(given: string, mountPath: string = given) {
@@ -28,7 +30,26 @@ export class ServerUrl {
 
   /** Takes the origin from an HTTP server once that listens, unless the URL has its own. */
   follow(http: Server): void {
-    this.#http ??= http;
+    if (this.#http !== null) return;
+    this.#http = http;
+    this.#followed(http);
+  }
+
+  /** Calls `act` once it is known that other computers can reach the server. Call this before `follow`. */
+  whenPublic(act: () => void): void {
+    if (this.#origin !== null) {
+      if (!isLoopback(new URL(this.#origin).hostname)) act();
+      return;
+    }
+    this.#followed = (http) => {
+      const check = (): void => {
+        const address = http.address();
+        // A Unix socket has a proxy in front of it.
+        if (typeof address === 'string' || (address !== null && !isLoopback(address.address))) act();
+      };
+      if (http.listening) check();
+      else http.once('listening', check);
+    };
   }
 
   /** The HTTP server that `follow` was first called with. */

@@ -32,7 +32,7 @@ test('P41 `edgeServer` has no erased text after a merge, and nothing of a delete
   const worker = await Workerd.start({ entry: 'test/server/edge/exposed-edge-worker.ts' });
   const { id, address: server } = await worker.act<{ id: string; address: string }>('propose', kept);
   const database = new MemoryDatabase(await makeIdentity());
-  const page = await openRoom({ name: 'wall', machine: wall, server, database, token: () => cy });
+  const page = await openRoom({ name: 'wall', machine: wall, server, database, iceServers: [], token: () => cy });
   onTestFinished(() => page.close());
   await page.propose(early);
   await worker.restartWithCopy('data', 'older');

@@ -80,7 +80,14 @@ test("a recovery stores the acknowledged command that only an account's page has
   const workerd = await Workerd.start();
   const { id, address: server } = await workerd.act<Rendered>('open', 'signed');
   const database = new MemoryDatabase(await makeIdentity());
-  const page = await openRoom({ name: 'signed', machine: signedList, server, database, token: () => 'editor.ann' });
+  const page = await openRoom({
+    name: 'signed',
+    machine: signedList,
+    server,
+    database,
+    iceServers: [],
+    token: () => 'editor.ann',
+  });
   onTestFinished(() => page.close());
   await page.propose('before');
   await workerd.restartWithCopy('data', 'older');
@@ -128,7 +135,14 @@ test('admits accounts with their roles, until the backend removes or erases them
   const { address: server } = await workerd.act<Rendered>('open', 'signed');
   const signIn = async (token: string): Promise<List> => {
     const database = new MemoryDatabase(await makeIdentity());
-    const group = await openRoom({ name: 'signed', machine: signedList, server, database, token: () => token });
+    const group = await openRoom({
+      name: 'signed',
+      machine: signedList,
+      server,
+      database,
+      iceServers: [],
+      token: () => token,
+    });
     onTestFinished(() => group.close());
     return group;
   };

@@ -174,6 +174,7 @@ test('G1 G4 `disconnect` and the expiry reach a page while the object hibernates
   const options = { machine: signedList, name: 'board', server: await workerd.address('/g/board') };
   await using group = await openRoom({
     ...options,
+    iceServers: [],
     database: new MemoryDatabase(await makeIdentity()),
     token: () => token,
   });

@@ -92,7 +92,7 @@ export class Browser {
   }
 
   async create(server: string): Promise<this> {
-    this.#group = await createGroup({ machine: this.#machine, server, database: await this.#database });
+    this.#group = await createGroup({ machine: this.#machine, server, iceServers: [], database: await this.#database });
     this.#invite = this.#group.invite;
     return this;
   }
@@ -101,7 +101,7 @@ export class Browser {
   async open(invite: string = this.#invite, server?: string): Promise<this> {
     this.leave();
     this.#invite = invite;
-    const options = { machine: this.#machine, invite, database: await this.#database, immediate: true };
+    const options = { machine: this.#machine, invite, iceServers: [], database: await this.#database, immediate: true };
     this.#group = await joinGroup({ ...options, ...(server !== undefined && { server }) });
     this.#group.on('conflict', ({ code, cause }) => {
       if (code === 'COPIED') this.reported.push(...(cause as { command: unknown }[]).map(({ command }) => command));

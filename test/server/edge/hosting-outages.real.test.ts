@@ -61,7 +61,12 @@ test('wakes for a write, also if a rollback has left the hibernating socket open
 test('hosts a group again from a browser after the storage was deleted', async () => {
   const workerd = await startWorker();
   const creator = await createHosted(await workerd.address('/signaling'));
-  const options = { machine: list, invite: creator.invite, database: new MemoryDatabase(await makeIdentity()) };
+  const options = {
+    machine: list,
+    invite: creator.invite,
+    iceServers: [],
+    database: new MemoryDatabase(await makeIdentity()),
+  };
   const before = await joinGroup(options);
   await before.propose('milk');
   creator.close();

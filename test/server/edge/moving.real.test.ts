@@ -15,7 +15,7 @@ const signalingAt = (workerd: Workerd): string => workerd.at('/signaling').repla
 test('a group moves from signaling to a hosting Worker at another address', slow, async () => {
   const from = signalingAt(await startWorker(signalingEntry()));
   const directory = temporaryFolder();
-  const group = await createGroup({ machine, signaling: from, directory });
+  const group = await createGroup({ machine, signaling: from, iceServers: [], directory });
   await group.propose('before');
   group.close();
   const to = await (await startWorker()).address('/signaling');
@@ -37,7 +37,7 @@ test('a group goes back to the signaling Worker at the same address', slow, asyn
   const { invite, directory } = await leaveServer(from);
   await workerd.deploy(signalingEntry());
   const signaling = signalingAt(workerd);
-  const options = { machine, invite, signaling, movedSignaling: { from, to: signaling } };
+  const options = { machine, invite, signaling, iceServers: [], movedSignaling: { from, to: signaling } };
   await using group = await joinGroup({ ...options, directory });
   await using newcomer = await joinGroup({ ...options, storage: 'memory' });
   await newcomer.propose('after');

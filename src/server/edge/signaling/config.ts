@@ -16,6 +16,7 @@ import {
 import type { ProblemLog } from '../../hosting/catalog/server-settings.ts';
 import { validateOrigins } from '../../namespaces/http-options.ts';
 import { describeEvent, problemLog } from '../../namespaces/problem-log.ts';
+import { cloudflareStun } from './ice-servers.ts';
 import type { SignalingWorkerLimits, SignalingWorkerOptions } from './signaling-worker.ts';
 
 type Options = SignalingWorkerOptions<unknown>;
@@ -59,6 +60,7 @@ export function configOf(given: Options): SignalingConfig {
   const signaling = completeOptions({
     maxConnectionsPerAddress: 256,
     maxTopicsPerPeer,
+    iceServers: cloudflareStun,
     pingMs: silentMs,
     // Saved times must be valid in the object's next instance.
     clock: { ...defaultSignalingServerOptions.clock, now: () => Date.now() },
