@@ -24,7 +24,7 @@ function fetchServers(): Promise<RTCIceServer[]> {
 }
 
 /**
- * The `iceServers` option. Without an address it is empty, so that no page contacts the library's default STUN server.
- * Members on one computer or in a local network need none.
+ * The `iceServers` option. Without an address it is empty, so that no page contacts a host that the signaling server
+ * announces. Members on one computer or in a local network need none.
  */
 export const iceServers: NonNullable<TabOptions['iceServers']> = hasIceServers ? fetchServers : [];

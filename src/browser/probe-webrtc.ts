@@ -7,17 +7,18 @@ import type { WebRtcHealth } from '../transport/webrtc/webrtc-health.ts';
  * Returns whether this page should attempt WebRTC connections, and reports a constructor that throws to `health`.
  * @throws RaftError INVALID_ARGUMENT if the configuration is invalid
  */
-export function probeWebRtc(configuration: Required<ConnectionConfiguration>, health: WebRtcHealth): boolean {
+export function probeWebRtc(configuration: ConnectionConfiguration, health: WebRtcHealth): boolean {
   if (typeof RTCPeerConnection === 'undefined') return false;
+  const { iceServers = [] } = configuration;
   let isUsable = true;
-  checkConfiguration(configuration.iceServers, () => {
+  checkConfiguration(iceServers, () => {
     try {
       new RTCPeerConnection(configuration).close();
     } catch (error) {
       // Chromium throws this at its limit of 500 connections. That can pass, so each attempt tries again.
       const isAtLimit = error instanceof DOMException && error.name === 'UnknownError';
       if (!isAtLimit && worksWithoutServers()) throw error;
-      for (const server of configuration.iceServers) checkSyntax(server);
+      for (const server of iceServers) checkSyntax(server);
       health.creationFailed(error);
       isUsable = isAtLimit;
     }

@@ -18,7 +18,7 @@ export function connectionCause({ signaling, problem, isOffline, webRtc }: Conne
   // A server on this computer stays reachable while the browser is offline.
   const needsNetwork = signaling === 'connected' ? problem === 'server-unreachable' : signaling !== 'none';
   if (isOffline === true && needsNetwork) return { kind: 'offline' };
-  const { turnErrors, webRtcError } = webRtc ?? {};
+  const { turnErrors, lacksIceServers, webRtcError } = webRtc ?? {};
   const needsWebRtc = signaling === 'no-webrtc' || (signaling === 'connected' && problem === 'peers-unreachable');
   if (needsWebRtc && webRtcError !== undefined) return { kind: 'no-webrtc', error: webRtcError };
   if (signaling === 'no-webrtc' || signaling === 'not-loaded') return { kind: signaling };
@@ -33,6 +33,7 @@ export function connectionCause({ signaling, problem, isOffline, webRtc }: Conne
         kind: 'peers-unreachable',
         mayNeedPermission: problem === 'permission-prompt',
         ...(turnErrors && { turnErrors }),
+        ...(lacksIceServers && { lacksIceServers }),
       };
     case 'queued':
     case 'insecure-address':
@@ -113,7 +114,9 @@ export function groupCause(
   // A refused page may continue alone, while the server or the other members get none of its commands.
   if (mismatch?.reason === 'page-outdated') return mismatch;
   if (hasQuorum) {
-    if (!replica.hasJoined) return { kind: 'connecting', to: 'peers' };
+    // A peer can supply the log, but only the leader adds a member.
+    if (!replica.hasJoined)
+      return connection?.kind === 'peers-unreachable' ? connection : { kind: 'connecting', to: 'peers' };
     if (connectivity.needsServerLink) return connection ?? mismatch ?? { kind: 'not-admitted' };
     if (disks.available < disks.required) return mismatch ?? { kind: 'too-few-copies', ...disks };
     const unsealed = seal.obstacle ?? (connectivity.awaitsUpgrade ? seal.outdated : null);

@@ -256,7 +256,7 @@ type Store = Pick<NodeHostOptions, 'database' | 'directory' | 'storage'>;
 const hostsOn = (store: Store): SharedHosts<NodeHostOptions> =>
   new SharedHosts<NodeHostOptions>({
     open: openNodeHost,
-    defaults: { ...store, iceServers: [], iceTransportPolicy: 'all', transport: undefined },
+    defaults: { ...store, iceServers: undefined, iceTransportPolicy: 'all', transport: undefined },
     needOneStore: () => true,
   });
 

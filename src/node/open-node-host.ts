@@ -54,9 +54,9 @@ export interface NodeHostOptions {
   /**
    * STUN and TURN servers for connecting members on different networks, or a function, optionally async, that returns
    * them. The function is called for each new connection, because TURN credentials expire. Only TURN over UDP is
-   * supported. Default: none.
+   * supported. Default: those that the group's signaling server announces, if any.
    */
-  readonly iceServers?: IceServersOption;
+  readonly iceServers?: IceServersOption | undefined;
   readonly iceTransportPolicy?: IceTransportPolicy;
   /** Your own channels to other hosts, from `createTransport` of `flotilla/transport`. Preferred over WebRTC. */
   readonly transport?: CustomTransport | undefined;
@@ -112,8 +112,8 @@ export async function openNodeHost(
 ): Promise<ProcessHost> {
   const read: NodeHostOptions = checkStore(readOptions(options));
   readListener(listener, 'listener');
-  const { iceServers = [], iceTransportPolicy = 'all', transport } = read;
-  const configuration: ConnectionConfiguration = { iceServers: fixedServers(iceServers), iceTransportPolicy };
+  const { iceServers, iceTransportPolicy = 'all', transport } = read;
+  const configuration: ConnectionConfiguration = { ...fixedServers(iceServers), iceTransportPolicy };
   const webRtc = await loadWebRtc();
   const { WebSocket: NodeWebSocket } = await import('ws');
   checkServers(configuration);

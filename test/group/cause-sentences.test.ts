@@ -67,6 +67,7 @@ const table: { readonly [Of in Kind]: readonly Row<Of>[] } = {
   'not-admitted': [[{}, 'server']],
   'peers-unreachable': [
     [{ mayNeedPermission: false }, 'signaling', 'TURN'],
+    [{ mayNeedPermission: false, lacksIceServers: true }, 'signaling', 'option iceServers or the flag --ice-servers'],
     [{ mayNeedPermission: true }, 'signaling', 'local network'],
   ],
   'no-members-online': [

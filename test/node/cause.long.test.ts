@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createSignalingServer } from '../../signaling-server/index.ts';
 import { type Cause, joinGroup, openNodeHost, openRoom } from '../../src/node/index.ts';
 import { list, type List } from '../host/tabs.ts';
+import { closing, connect, newTransport } from '../transport/custom/wires.ts';
 
 const patiently = { timeout: 25_000 };
 
@@ -58,8 +59,24 @@ test('a guest without a network path reports peers-unreachable until the other m
   const first = await create((await startServer()).url);
   const { causes, options } = recording();
   joinGroup({ ...options, invite: first.invite, iceTransportPolicy: 'relay' }).catch(() => undefined);
-  await expect.poll(() => causes.at(-1), patiently).toEqual({ kind: 'peers-unreachable', mayNeedPermission: false });
+  await expect
+    .poll(() => causes.at(-1), patiently)
+    .toEqual({ kind: 'peers-unreachable', mayNeedPermission: false, lacksIceServers: true });
   expect(new Set(causes.map(({ kind }) => kind))).toEqual(new Set(['connecting', 'peers-unreachable']));
   first.close();
   await expect.poll(() => causes.at(-1), patiently).toEqual({ kind: 'no-members-online', isLocalOnly: false });
+});
+
+test('a voter that only a common peer has announced is unreachable, and not absent', patiently, async () => {
+  const { url } = await startServer();
+  const { invite } = await create(url);
+  const near = newTransport();
+  const far = newTransport();
+  connect(near, far);
+  closing(await joinGroup({ machine: list, storage: 'memory', invite, transport: near }));
+  const { causes, options } = recording();
+  const movedSignaling = { from: url, to: (await startServer()).url };
+  const guest = { ...options, invite, movedSignaling, transport: far, iceTransportPolicy: 'relay' } as const;
+  joinGroup(guest).catch(() => undefined);
+  await expect.poll(() => causes.at(-1), patiently).toMatchObject({ kind: 'peers-unreachable', lacksIceServers: true });
 });

@@ -42,7 +42,7 @@ export class TransportConnector implements Connector {
   #combine([state, problem]: Report): Report {
     if (state !== 'none' && state !== 'no-webrtc') return [state, problem];
     const status = this.#router.status();
-    const isFaulty = status.problem !== null || problem === 'peers-unreachable';
+    const isFaulty = status.problem !== null;
     return [status.channels > 0 ? 'connected' : 'connecting', isFaulty ? 'transport-unavailable' : problem];
   }
 

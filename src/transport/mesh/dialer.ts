@@ -35,6 +35,7 @@ export interface ConnectionDeps {
   /** The host's custom transport, which also handles `tabLocks`. @internal */
   readonly direct?: DirectLinks;
   readonly connect: Connect;
+  /** Without `iceServers`, each connection gets those that the server of its signaling path has announced. */
   readonly configuration: ConnectionConfiguration;
   readonly timeouts?: StageTimeouts;
   /** Returns whether the browser prompts the user for local network access. See `AttemptInit.isAsking`. */
@@ -58,7 +59,7 @@ type Purpose =
   | { readonly kind: 'offering'; readonly path: SignalPath }
   /** No hello has confirmed the recipient yet. See `MeshPeer.offerEarly` and `EarlyOffers`. */
   | { readonly kind: 'offering-early'; readonly path: SignalPath; readonly run: string }
-  | { readonly kind: 'answering' };
+  | { readonly kind: 'answering'; readonly path: SignalPath };
 
 type DialState = { readonly kind: 'idle'; readonly attempt: null } | (Purpose & { readonly attempt: LinkAttempt });
 
@@ -107,14 +108,17 @@ export class Dialer {
     if (kind === 'offering-early' && attempt.kind === 'webrtc') this.#state = { kind: 'offering', attempt, path };
   }
 
-  /** @param channel the channel that the offer of a direct link names */
-  answer(number: number, kind: LinkKind, channel: string | null): void {
-    this.#start(number, kind, { kind: 'answering' }, channel);
+  /**
+   * @param path the path of the offer
+   * @param channel the channel that the offer of a direct link names
+   */
+  answer(number: number, kind: LinkKind, path: SignalPath, channel: string | null): void {
+    this.#start(number, kind, { kind: 'answering', path }, channel);
   }
 
   /** @param target the channel name for a direct link, or the signaling URL of the server to connect to */
   #start(number: number, kind: LinkKind, purpose: Purpose, target: string | null): void {
-    const { connect, configuration, clock, direct, isAsking, tabLocks: locks } = this.#deps;
+    const { connect, clock, direct, isAsking, tabLocks: locks } = this.#deps;
     const { run } = this.#peer;
     const listener: AttemptListener = {
       signal: (signal) => this.#send({ kind: 'signal', attempt: number, signal }),
@@ -127,6 +131,7 @@ export class Dialer {
     const common = { number, initiator: purpose.kind !== 'answering', clock, timeouts: this.#timeouts, isAsking };
     let attempt: LinkAttempt;
     if (kind !== 'direct') {
+      const configuration = { iceServers: [...purpose.path.discovery.iceServers], ...this.#deps.configuration };
       const init = { ...common, kind, signalingUrl: target, shared: this.#shared, connect, configuration };
       const isUnconfirmed = (): boolean => this.#peer.run === null;
       attempt = new NetworkAttempt({ ...init, isToVoter: () => this.#peer.isVoter, isUnconfirmed }, listener);

@@ -18,7 +18,13 @@ import type { MismatchedPeers } from './mismatched-peers.ts';
 const greetingMs = 2000;
 
 /** The results of `MeshPeer.problemIn`, by priority. A peer that is still connecting may make the others irrelevant. */
-const peerProblems = ['server-unreachable', 'peers-connecting', 'permission-prompt', 'peers-unreachable'] as const;
+const peerProblems = [
+  'server-unreachable',
+  'peers-connecting',
+  'permission-prompt',
+  'transport-unavailable',
+  'peers-unreachable',
+] as const;
 
 export interface JoinedGroup {
   entry: GroupEntry;

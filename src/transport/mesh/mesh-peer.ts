@@ -153,11 +153,14 @@ export class MeshPeer implements DialedPeer {
    */
   problemIn(group: GroupId): ConnectionProblem | undefined {
     if (this.link?.shares(group) === true) return this.link.isStalled ? 'server-unreachable' : undefined;
-    const path = this.paths.all.find(({ kind, discovery }) => kind !== 'mesh' && discovery.group === group);
+    // A host that only a common peer has announced is online too, and a recovery must not replace it.
+    const paths = this.paths.all.filter(({ discovery }) => discovery.group === group);
+    const path = paths.find(({ kind }) => kind !== 'mesh') ?? paths[0];
     if (path === undefined || this.isOmitted) return undefined;
     // Hosts without a common transport communicate through their group's server. In a room, the peer may have a group
     // that the server does not host.
-    if (this.#selectTransport(path) === null) return path.discovery.isRoom ? 'peers-unreachable' : undefined;
+    const transport = this.#selectTransport(path);
+    if (transport === null) return path.discovery.isRoom && path.kind !== 'mesh' ? 'peers-unreachable' : undefined;
     const attempt = this.#attempt;
     const failure = this.#failure?.reason;
     if (attempt?.awaitsUser === true) return 'permission-prompt';
@@ -170,7 +173,9 @@ export class MeshPeer implements DialedPeer {
     if (failure === 'version-mismatch' && path.discovery.isRoom) return 'peers-connecting';
     if (failure === 'no-signaling' || failure === 'handshake-refused' || failure === 'version-mismatch')
       return undefined;
-    return this.#capability === 'door' ? 'server-unreachable' : 'peers-unreachable';
+    if (this.#capability === 'door') return 'server-unreachable';
+    const isCustom = transport.kind === 'direct' && this.#deps.direct !== undefined;
+    return isCustom && path.discovery.state !== 'connected' ? 'transport-unavailable' : 'peers-unreachable';
   }
 
   /** Whether every topic in which this host meets the peer can do without a WebRTC link to it (N8). */
@@ -380,7 +385,7 @@ export class MeshPeer implements DialedPeer {
       this.#lastOffered = number;
       this.#offeredOn = this.paths.serverName(path);
       this.#dialer.abandon();
-      this.#dialer.answer(number, kind, signal.type === 'tab-offer' ? signal.channel : null);
+      this.#dialer.answer(number, kind, path, signal.type === 'tab-offer' ? signal.channel : null);
     }
     // Abandon a replacement if the old link has responded in the meantime.
     if (this.#attempt?.initiator === true && this.#attempt.kind === this.#linked?.kind && this.isResponsive)

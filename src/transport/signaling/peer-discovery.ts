@@ -145,6 +145,11 @@ export class PeerDiscovery {
     return shared?.member.host === host ? shared : undefined;
   }
 
+  /** The STUN and TURN servers that the group's signaling server has announced. */
+  get iceServers(): NonNullable<SignalingChannel['iceServers']> {
+    return this.#init.channels.server?.iceServers ?? [];
+  }
+
   /**
    * Joins the topic on all signaling channels.
    * @param greet sends a hello; called for each connection that was already in the topic

@@ -3,6 +3,7 @@
  * before they have a link. It is implemented by the client of the signaling server (`signaling-client.ts`) and for the
  * tabs of one browser (`transport/tabs/tab-signaling.ts`). The channel's operator is not trusted.
  */
+import type { AnnouncedIceServer } from '../../../signaling-server/ice-servers.ts';
 import type { FoundingWish, PeerName, ServerMember } from '../../../signaling-server/protocol.ts';
 import type { ConnectionProblem, SignalingState } from '../transport.ts';
 
@@ -53,6 +54,8 @@ export interface SignalingChannelListener {
 export interface SignalingChannel {
   /** The current connection, if it can carry a link to the server's own host. */
   readonly shared?: SharedSocket | undefined;
+  /** The STUN and TURN servers that the channel's server has announced last. */
+  readonly iceServers?: readonly AnnouncedIceServer[];
   join(topic: string, listener: SignalingChannelListener): void;
   leave(topic: string): void;
   /**

@@ -8,6 +8,7 @@
  * After a network change or a suspension, or if the link that it carries stalls, it also dials a spare connection, and
  * keeps whichever of the two responds first.
  */
+import { type AnnouncedIceServer, iceServersProblem } from '../../../signaling-server/ice-servers.ts';
 import {
   type ClientMessage,
   type PeerName,
@@ -97,6 +98,8 @@ export class SignalingClient implements SignalingChannel, SignalingControl, Topi
   /** The factor by which a dial may exceed `welcomeMs`. */
   #slowness = 1;
   relaysToAll = false;
+  /** Outlives the connection, because peers relay signals while the server is down. */
+  iceServers: readonly AnnouncedIceServer[] = [];
   #welcomedAt = 0;
   /** Whether any message has arrived since the last liveness check. */
   #hasReceived = false;
@@ -411,7 +414,8 @@ export class SignalingClient implements SignalingChannel, SignalingControl, Topi
     else this.#topics.receive(message);
   }
 
-  #welcomed({ protocol, peer: name, member, relaysToAll }: Extract<ServerMessage, { type: 'welcome' }>): void {
+  #welcomed(welcome: Extract<ServerMessage, { type: 'welcome' }>): void {
+    const { protocol, peer: name, member, relaysToAll, iceServers = [] } = welcome;
     if (protocol !== protocolVersion) {
       // The server uses an incompatible protocol version, so reconnect only after the longest delay.
       this.#isIncompatible = true;
@@ -428,6 +432,7 @@ export class SignalingClient implements SignalingChannel, SignalingControl, Topi
     }
     // A greeting to all peers omits the server's own host, so it suffices only if we contact that host separately.
     this.relaysToAll = relaysToAll === true && member === this.shared?.member;
+    this.iceServers = iceServersProblem(iceServers) === null ? iceServers : [];
     // The page may have another address now. The server repeats a notice that still holds.
     this.#lowShare.clear();
     this.#isIncompatible = false;

@@ -1,9 +1,15 @@
 /**
  * Resolves a host's STUN and TURN servers. TURN credentials expire, so an application may supply a function that is
- * called for each new connection.
+ * called for each new connection. Without the option, a connection has those that its signaling server has announced.
  */
 import { validator, type Validator } from '../../arguments.ts';
-import { type Connect, deferredConnect, type IceServer } from '../network/connection.ts';
+import {
+  type Connect,
+  type ConnectionConfiguration,
+  type ConnectionListener,
+  deferredConnect,
+  type IceServer,
+} from '../network/connection.ts';
 import type { WebRtcHealth } from './webrtc-health.ts';
 
 /** A list of servers, or an object that has one, as the APIs of TURN providers return it. */
@@ -23,9 +29,9 @@ export const validateIceServers: Validator = validator(
 /** How long a new connection waits for the application's `iceServers` function, in milliseconds. */
 const defaultTimeoutMs = 3000;
 
-/** Returns the static list of ICE servers, or an empty list if they are supplied by a function. */
-export const fixedServers = (servers: IceServersOption): IceServer[] =>
-  typeof servers === 'function' ? [] : [...servers];
+/** Returns the option's part of a host's configuration: an empty list for a function, and none without the option. */
+export const fixedServers = (servers: IceServersOption | undefined): Pick<ConnectionConfiguration, 'iceServers'> =>
+  servers === undefined ? {} : { iceServers: typeof servers === 'function' ? [] : [...servers] };
 
 /** Returns the list in the result of an `iceServers` function, or null. The platform validates its entries. */
 function listIn(result: unknown): IceServer[] | null {
@@ -49,6 +55,42 @@ function reportingCreation(connect: Connect, health: WebRtcHealth): Connect {
   };
 }
 
+/**
+ * Wraps `connect` for the servers that a signaling server has announced. `health` learns if a connection fails without
+ * any, because nobody has chosen that.
+ */
+function withAnnounced(connect: Connect, health: WebRtcHealth): Connect {
+  return (initiator, configuration, listener) => {
+    const { iceServers = [] } = configuration;
+    if (iceServers.length > 0) {
+      health.setLacksIceServers(false);
+      try {
+        return connect(initiator, configuration, listener);
+      } catch {
+        // One list serves all platforms. Node refuses it if none of its TURN servers uses UDP.
+        const urls = iceServers.flatMap((server) => server.urls).filter((url) => /^stun:/i.test(url));
+        return connect(initiator, { ...configuration, iceServers: urls.map((url) => ({ urls: url })) }, listener);
+      }
+    }
+    let hasOpened = false;
+    const opened: ConnectionListener['opened'] = (channels) => {
+      hasOpened = true;
+      return listener.opened(channels);
+    };
+    const connection = connect(initiator, configuration, { ...listener, opened });
+    return {
+      get facts() {
+        return connection.facts;
+      },
+      signal: (signal) => connection.signal(signal),
+      destroy: () => {
+        connection.destroy();
+        if (!hasOpened) health.setLacksIceServers(true);
+      },
+    };
+  };
+}
+
 interface CreationOptions {
   readonly timeoutMs?: number;
   /** Delays the creation once the servers are known. Any earlier, one response could release them all together. */
@@ -62,10 +104,11 @@ interface CreationOptions {
  */
 export function withServers(
   connect: Connect,
-  servers: IceServersOption,
+  servers: IceServersOption | undefined,
   health: WebRtcHealth,
   { timeoutMs = defaultTimeoutMs, pace = (create) => create }: CreationOptions = {},
 ): Connect {
+  if (servers === undefined) return pace(reportingCreation(withAnnounced(connect, health), health));
   if (typeof servers !== 'function') return pace(reportingCreation(connect, health));
   /** The most recent list, even if it came too late for the connection that asked for it. */
   let latest: IceServer[] = [];

@@ -41,6 +41,11 @@ export class WebRtcHealth {
     this.#update({ iceServersError: undefined });
   }
 
+  /** Not a console warning, because a connection also fails when its peer leaves. The cause says it if a tab waits. */
+  setLacksIceServers(lacks: boolean): void {
+    this.#update({ lacksIceServers: lacks || undefined });
+  }
+
   /** Replaces the TURN errors with those of the connection that has the most recent evidence. */
   setTurnErrors(turnErrors: readonly TurnError[]): void {
     this.#update({ turnErrors: turnErrors.length > 0 ? turnErrors : undefined });
