@@ -15,7 +15,11 @@ export interface SearchHooks {
 
 export type AccountRoomOptions<State, Command, Result, Value> = GroupOptions<State, Command, Result, Value> &
   ServerOption &
-  Pick<WaitOptions, 'waiting'> & { readonly id?: GroupId };
+  Pick<WaitOptions, 'waiting'> & {
+    readonly id?: GroupId;
+    /** Called if the server has no `authorize`. If it rejects, so does the call. */
+    readonly checkPublicRoom: () => Promise<void>;
+  };
 
 /** Opens the group of the user's account, or else calls `search` for an ordinary room. */
 export type NamedRoomOpener = <State, Command, Result, Value>(

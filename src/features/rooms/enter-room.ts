@@ -30,7 +30,8 @@ export interface NamedRoomOptions<State, Command, Result, Value>
   extends GroupOptions<State, Command, Result, Value>, ServerOption, Pick<WaitOptions, 'waiting'> {
   /**
    * The room name, 1 to 256 characters. Anyone who knows it can try to join, so choose one that is hard to guess.
-   * Required unless `server` is the address of a name (`/g/NAME`), which is then the default.
+   * If `server` is the address of a name (`/g/NAME`), that is the default, provided that the server has `authorize` or
+   * the room has a `password`.
    */
   readonly name?: string;
   /** An optional password of 1 to 256 characters. All members must use the same one. */
@@ -86,7 +87,16 @@ export async function enterRoom<State, Command, Result, Value>(
     const search = async (hooks?: object): Promise<Group<State, Command, Result, Value>> =>
       resolveRoom(host, machine, await roomKey(), { ...request, signaling: signalingIn(given), ...hooks }, given);
     if (!loadAccounts || serverName === undefined || given.server === undefined) return search();
-    return (await loadAccounts().catch(notLoaded))(host, { ...given, ...progress }, search);
+    // The namespace is in every URL and access log. A room that this browser has stored still opens, with its data.
+    const checkPublicRoom = async (): Promise<void> => {
+      if (options.name !== undefined || password !== undefined) return;
+      if (storedIn(await host.groups(), (await roomKey()).id, id).length > 0) return;
+      throw invalid(
+        'the server has no `authorize`, so anyone who sees its address could enter this room: pass a `name` that is ' +
+          `hard to guess, or add \`authorize\`. For a public room, or an existing one, pass name: '${name}'`,
+      );
+    };
+    return (await loadAccounts().catch(notLoaded))(host, { ...given, ...progress, checkPublicRoom }, search);
   };
   const enter = (): Promise<Group<State, Command, Result, Value>> =>
     useHost(async (host) => {

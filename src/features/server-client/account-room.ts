@@ -50,7 +50,7 @@ function reportReplaced(group: AnyGroup, previous: GroupId): void {
 /** The open groups whose account is checked at each reconnect. */
 const watched = new WeakSet<AnyGroup>();
 
-type Call = Pick<AccountRoomOptions<never, never, never, never>, 'id' | 'waiting'>;
+type Call = Pick<AccountRoomOptions<never, never, never, never>, 'id' | 'waiting' | 'checkPublicRoom'>;
 type Search = (hooks?: SearchHooks) => Promise<AnyGroup>;
 
 /** Implements `NamedRoomOpener`. */
@@ -184,6 +184,7 @@ class AccountRoom {
     const { host, target, call } = this.#init;
     for (;;) {
       const outcome = await this.#request(stored, limitMs, signal);
+      if (outcome.kind === 'room' && outcome.isPublic) await call.checkPublicRoom();
       if (outcome.kind !== 'admitted' || outcome.answer.mustDiscard !== true) return outcome;
       if (await host.internals().opener.discardCommands(outcome.answer.group)) break;
       const reason = 'Another tab still has this open with your previous access. Close that tab to continue.';

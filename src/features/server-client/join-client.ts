@@ -21,8 +21,8 @@ export interface JoinTarget {
 export type JoinOutcome =
   | { readonly kind: 'admitted'; readonly answer: JoinAnswer }
   | { readonly kind: 'refused'; readonly code: string; readonly error: RaftError }
-  /** The user has no account, or pages have created the namespace's groups. */
-  | { readonly kind: 'room' }
+  /** The user has no account, or pages have created the namespace's groups. A public server has no `authorize`. */
+  | { readonly kind: 'room'; readonly isPublic?: true }
   /** Something responds that does not know the route, such as a server before 0.3. */
   | { readonly kind: 'unsupported' }
   /** The request has failed. A browser does not reveal whether the network or CORS is the cause. */
@@ -95,7 +95,8 @@ async function outcomeOf(response: Response, open: (sealed: string) => Promise<J
   const { status } = response;
   if (status === 204) return { kind: 'room' };
   const json: unknown = await response.json().catch(() => null);
-  const { sealed, code, message } = (json ?? {}) as Readonly<Record<string, unknown>>;
+  const { sealed, isPublic, code, message } = (json ?? {}) as Readonly<Record<string, unknown>>;
+  if (isPublic === true) return { kind: 'room', isPublic };
   if (typeof sealed === 'string') {
     return open(sealed).then(
       (answer) => ({ kind: 'admitted', answer }),

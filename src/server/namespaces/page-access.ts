@@ -65,6 +65,11 @@ export class PageAccess {
     this.allowsOrigin = originCheck(init.allowedOrigins, (problem) => this.#warn('origin check', problem));
   }
 
+  /** Whether there is no `authorize`, so that everybody who knows the address can connect. */
+  get isPublic(): boolean {
+    return this.#init.authorize === undefined;
+  }
+
   /** Returns whether a request may carry cookies. Without `authorize` every request may, since nothing reads them. */
   allowsCookies(request: Request): boolean {
     const { authorize, allowedOrigins } = this.#init;

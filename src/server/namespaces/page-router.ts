@@ -49,6 +49,8 @@ export class PageRouter {
     const { access, owners } = this.#init;
     const unavailable = (error: unknown): PageResponse => refusal(503, 'unavailable', this.report(name, error));
     const deliver = async (authorized: PageRequest): Promise<PageResponse> => {
+      // The page must not take the name in a public address for the secret of a room.
+      if (kind === 'join' && access.isPublic) return { status: 200, json: { isPublic: true } };
       // A page without an account opens an ordinary room, which needs no claim of the namespace yet.
       if (kind === 'join' && !authorized.visitor.account) return { status: 204 };
       return owners.call(name, kind, authorized).catch(unavailable);
