@@ -97,6 +97,7 @@ test.each<[string, ServerOptions, string | undefined, boolean]>([
   const seen: boolean[] = [];
   const server = await mount({
     ...options,
+    iceServers: [],
     authorize(request, _name, incoming) {
       const views = [[...request.headers], incoming?.headers, incoming?.rawHeaders, incoming?.headersDistinct];
       seen.push(...views.flatMap((view) => ['sid=ann', 'Basic'].map((text) => JSON.stringify(view).includes(text))));
