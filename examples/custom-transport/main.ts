@@ -10,7 +10,7 @@ const machine = defineMachine({
 
 const transport = createTransport();
 // Every frame is a member of its own, and has only its port to reach the others.
-const options = { machine, transport, storage: 'memory', tabLinks: false, iceServers: [] } as const;
+const options = { machine, transport, storage: 'memory', tabLinks: false } as const;
 
 const showConnection = (text = '') => (document.querySelector('#connection')!.textContent = text);
 

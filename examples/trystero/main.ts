@@ -21,7 +21,7 @@ function fail(error: unknown): never {
 
 // The group opens without waiting for its members, because its public id names the room in which Trystero finds them.
 const transport = createTransport();
-const group = await openFromUrl({ machine, transport, iceServers: [], immediate: true }).catch(fail);
+const group = await openFromUrl({ machine, transport, immediate: true }).catch(fail);
 const room = joinRoom(config, group.id, {
   onJoinError({ error }) {
     console.warn(error);

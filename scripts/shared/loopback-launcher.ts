@@ -1,5 +1,5 @@
 /**
- * Keeps the Chromium of `chromium.ts` from contacting other hosts, such as the default STUN server of an example page.
+ * Keeps the Chromium of `chromium.ts` from contacting other hosts, such as the STUN server that a Worker announces.
  * Unlike arguments, a launcher also applies to tests with their own `launchOptions`, and to the projects that they run.
  */
 import { createHash } from 'node:crypto';

@@ -27,7 +27,6 @@ test('the examples for a page log to the console, and show freshness, an index a
   const info = vi.spyOn(console, 'info').mockReturnValue();
   onTestFinished(() => info.mockRestore());
   const show = vi.fn();
-  // Without WebRTC, the example's default STUN server is unused.
   vi.stubGlobal('RTCPeerConnection', undefined);
   vi.stubGlobal('machine', list).stubGlobal('show', show);
   const group = await run<List>('logger: console', 'group');

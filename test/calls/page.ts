@@ -5,7 +5,7 @@ import { vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { instantLocks } from '../transport/tabs/instant-locks.ts';
 
-/** Validates its ICE servers but does not use them, so that no test contacts the default STUN server. */
+/** Validates its ICE servers but does not use them, so that no test contacts a STUN server. */
 class LocalPeerConnection extends RTCPeerConnection {
   constructor(configuration: ConstructorParameters<typeof RTCPeerConnection>[0]) {
     if (configuration?.iceServers?.length) new RTCPeerConnection(configuration).close();

@@ -1,7 +1,7 @@
 /** The page that `scenarios.ts` opens in the rig's browsers. Its group replicates a list of byte arrays. */
 import { createGroup, defineMachine, type Group, joinGroup } from '../../../src/index.ts';
 
-/** How a page reaches the group. `iceServers` is required, so that no page uses the default STUN server. */
+/** How a page reaches the group. `iceServers` is required, so that no page uses an announced STUN server. */
 export type Connection = { readonly iceServers: RTCIceServer[] } & (
   | { readonly server: string }
   | { readonly signaling: string }

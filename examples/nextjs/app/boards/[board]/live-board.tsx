@@ -12,8 +12,8 @@ const sentenceOf = (error: unknown): string => (error instanceof RaftError ? err
 
 /** Shows what the server has rendered until the group is open in this browser, and then follows the group. */
 export function LiveBoard({ server, rendered }: { server: string; rendered: TableView }) {
-  // The session cookie authenticates the connection. The server connects the browsers, so they need no STUN.
-  const options = { machine: poker, name: rendered.board, server, iceServers: [] };
+  // The session cookie authenticates the connection.
+  const options = { machine: poker, name: rendered.board, server };
   const opened = useOpenGroup(openRoom, options, server);
   if (opened.status === 'opening') return <Table {...rendered} status={opened.waiting?.reason ?? 'Connecting…'} />;
   if (opened.status === 'failed') return <Table {...rendered} status={sentenceOf(opened.error)} />;
