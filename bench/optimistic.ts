@@ -28,6 +28,8 @@ export const optimistic: Measure = (report, { rounds = 7 }) => {
         wallTime: 1,
         sequence: null,
         outboxState: 'not-persisted' as const,
+        isPersisted: false,
+        needsOutbox: false,
         withdraw: () => false,
       };
       return { payload, appliedAt: null, ...rest };

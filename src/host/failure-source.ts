@@ -24,6 +24,8 @@ export interface FailureSource {
    * the call rejects, so it must run no code of the application.
    */
   track(listener: (failure: Failure) => void): void;
+  /** Runs `propose`. Its command enters the outbox, unless the group was opened with `outbox: false`. */
+  storing<Value>(propose: () => Value): Value;
   /** Whether `taking` works: the database has a `KeptTable`, and new commands enter an outbox now. */
   readonly canTake: boolean;
   /**
@@ -44,6 +46,7 @@ export function failureSourceOf({ proposals, platform, record }: FeatureContext)
       keeper.listener = (failed) => listener(asFailure(failed));
       for (const failed of keeper.earlier.splice(0)) keeper.listener(failed);
     },
+    storing: (propose) => proposals.proposals.storing(propose),
     get canTake() {
       const hasOutbox = proposals.outboxNumber !== null || proposals.memberOutbox !== null;
       return platform.database.kept !== undefined && proposals.keepsNew && hasOutbox;

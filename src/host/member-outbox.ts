@@ -4,7 +4,14 @@
  */
 import type { RaftError } from '../errors.ts';
 import { type Database, type GroupRecord, storeOf } from '../storage/database.ts';
-import { emptyOutbox, loadFrom, type OutboxChange, type OutboxContent, type Storage } from '../storage/storage.ts';
+import {
+  type Durability,
+  emptyOutbox,
+  loadFrom,
+  type OutboxChange,
+  type OutboxContent,
+  type Storage,
+} from '../storage/storage.ts';
 
 type Done = (error: RaftError | null) => void;
 
@@ -14,6 +21,8 @@ type Target =
   | { readonly kind: 'moving' | 'closed'; readonly storage?: undefined };
 
 export class MemberOutbox implements Pick<Storage, 'outbox' | 'keep'> {
+  /** That of the latest store. All stores of a member are in one database. */
+  durability: Durability = 'unknown';
   #target: Target = { kind: 'moving' };
   /** The change that waits for the next store. `Outbox` writes one change at a time. */
   #held: { readonly change: OutboxChange; readonly done: Done } | null = null;
@@ -64,6 +73,7 @@ export class MemberOutbox implements Pick<Storage, 'outbox' | 'keep'> {
   #continueIn(kind: 'borrowed' | 'owned', storage: Storage): void {
     const held = this.#held;
     this.#target = { kind, storage };
+    this.durability = storage.durability;
     this.#held = null;
     if (held === null) return;
     // A write that failed while its store was closing may still have taken effect.

@@ -60,7 +60,6 @@ export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHo
     appliedIndex: () => replica().member.appliedIndex,
     preview: (command, rules) => startPreview(group, rules).apply(command),
     startPreview: () => startPreview(group, 'in-force'),
-    isOutboxOmitted: () => local.options.outbox === undefined && !local.proposals.keepsNew,
     isStale: () => replica().isCopy,
     awaitsComparison: () => awaitsComparison(local),
     readCopy: (id) => readCopy(local, id),

@@ -14,8 +14,8 @@ import { createUpdates } from './updates.ts';
 
 /**
  * Tracks whether this user's work in a group is saved. The tracker keeps changes that fail later, upgrades the group to
- * this page's rules, and offers a way out when the group cannot continue. Render it with `showSyncStatus`, and open the
- * group with `outbox: true`. See `docs/guides/sync-status.md` in this package.
+ * this page's rules, and offers a way out when the group cannot continue. Render it with `showSyncStatus`.
+ * See `docs/guides/sync-status.md` in this package.
  *
  * A group has one tracker, which runs until the group stops. A later call replaces only the options that it names.
  * @throws RaftError INVALID_ARGUMENT

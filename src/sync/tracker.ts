@@ -1,7 +1,6 @@
 /** Assembles the parts that protect a user's work in one group, and computes their common status. */
 import { invalid, validator } from '../arguments.ts';
 import type { RaftError } from '../errors.ts';
-import { warnOnce } from '../group/ignored-options.ts';
 import { peopleOf } from '../group/personal-links.ts';
 import { createChanges } from './changes.ts';
 import { ClockWatch } from './clock-watch.ts';
@@ -23,9 +22,6 @@ import type { Draft, SubmitOptions, Submitted, SyncNotice, SyncStatus, SyncTrack
 import { createUpdates } from './updates.ts';
 import { Upgrading } from './upgrading.ts';
 import { outdatedPeerNotices, problemsOf, remarksOf, waysOut, waysOutOfReplay } from './ways-out.ts';
-
-const missingOutboxWarning =
-  'trackSync cannot keep pending changes across a reload, because the group has no outbox: open it with `outbox: true`, or with `outbox: false` to accept that';
 
 const trackers = /* @__PURE__ */ new WeakMap<SomeGroup, Tracker>();
 
@@ -122,7 +118,6 @@ class Tracker implements StatusSource {
     environment.listen(({ kind }) => {
       if (kind === 'fields') changed();
     }, context.signal);
-    if (context.host.isOutboxOmitted()) warnOnce(new Set(), missingOutboxWarning);
     followReplacements(context);
     if (group.status().stopped === null) void context.host.markTracked();
     changed();
@@ -219,7 +214,7 @@ class Tracker implements StatusSource {
     const { strandedCommands } = group.versions;
     const names = peopleOf(group)?.unsavedName() ? 1 : 0;
     return {
-      pending: group.pending.length + settling + names,
+      pending: group.pending.length + settling + Math.max(names, group.control.proposing.unlistedInOutbox),
       elsewhere: Math.max(0, group.pendingInOtherTabs.getSnapshot() - strandedCommands),
       waiting: waiting + strandedCommands,
       // An immediate refusal leaves the text in its field, where it is counted already.

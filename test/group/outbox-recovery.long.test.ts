@@ -115,7 +115,7 @@ describe('a command proposed offline', () => {
     const call = tab.propose('x', { timeoutMs: 1000 });
     const error = await world.error(call);
     expect(error).toMatchObject({ code: 'TIMEOUT', outcome: 'unknown' });
-    expect(String(error)).toContain('is in the outbox and will be sent');
+    expect(String(error)).toContain('is in the outbox and may be sent later');
     expect(commands(tab)).toEqual(['x']);
     world.heal();
     expect(await world.value(call.settled)).toBe(1);

@@ -29,13 +29,22 @@ test('equal options, and options that the group adopts, cause no warning; any ot
   const host = new TestBrowser(tabs, 1).open(0);
   const group = await tabs.outcome(host.create(list, signalingUrl, { settings: { raft: { electionTicks: 30 } } }));
   const again = (options: object) => tabs.outcome(host.join(list, group.invite, options));
-  await again({ settings: { raft: { electionTicks: 30 } }, outbox: false, autopilot: true });
+  await again({ settings: { raft: { electionTicks: 30 } }, autopilot: true });
   const adopted = () => ({ outbox: { maxCommands: 5 }, presence: definePresence({ ttlMs: 30_000 }) });
   for (const options of [adopted(), adopted(), {}]) await again(options);
   expect(warnings).toEqual([]);
   await again({ settings: { raft: { electionTicks: 40 } } });
   await again({ outbox: { maxCommands: 6 }, presence: definePresence({ ttlMs: 40_000 }) });
   expect(warnings.map((text) => /`(\w+)`/.exec(text)?.[1] ?? '').sort()).toEqual(['outbox', 'presence', 'settings']);
+});
+
+test('`outbox: false` cannot disable the outbox of an open group', async () => {
+  const warnings = collectWarnings();
+  const tabs = new Tabs();
+  const host = tabs.open(0);
+  const group = await tabs.opened(host.create(list, signalingUrl));
+  await host.join(list, group.invite, { outbox: false });
+  expect(warnings).toEqual([expect.stringContaining('keeps its first `outbox`')]);
 });
 
 test('machines that were defined from the same functions and data count as equal', () => {

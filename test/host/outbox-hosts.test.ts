@@ -20,7 +20,7 @@ const join = (host: Host, invite: string): Promise<List> => host.join(list, deco
 
 describe('an outbox', () => {
   test('persists commands while the tab waits to join, and delivers them after admission', async () => {
-    const tabs = new Tabs();
+    const tabs = Tabs.onDisk();
     const { group, comeBack } = await tabs.waitToJoin(list, { outbox });
     for (const word of ['x', 'y']) void propose(group, word);
     await tabs.until(() => group.pending.every(({ isPersisted }) => isPersisted), 'it to be kept');
@@ -39,7 +39,7 @@ describe('an outbox', () => {
   });
 
   test('expires commands of a tab that waits to join', async () => {
-    const tabs = new Tabs();
+    const tabs = Tabs.onDisk();
     const { group } = await tabs.waitToJoin(list, { outbox });
     const proposed = group.propose('x', { expiresInMs: 500 });
     await expect(tabs.outcome(proposed)).rejects.toMatchObject({ code: 'EXPIRED', outcome: 'not-done' });
@@ -47,7 +47,7 @@ describe('an outbox', () => {
   });
 
   test('belongs to the host that opened the store last, and the earlier host fails with STORAGE_LOST', async () => {
-    const tabs = new Tabs();
+    const tabs = Tabs.onDisk();
     const { group: asleep, comeBack } = await tabs.waitToJoin(list, { outbox });
     void propose(asleep, 'x');
     await tabs.until(() => asleep.pending.every(({ isPersisted }) => isPersisted), 'it to be kept');
@@ -63,13 +63,13 @@ describe('an outbox', () => {
   });
 
   test('of a member that was removed while offline is discarded, and unsent commands fail as not-done', async () => {
-    const tabs = new Tabs();
+    const tabs = Tabs.onDisk();
     const { hosts, groups } = await tabs.gather(3);
     const [first, , third] = groups as [List, List, List];
     const { memberId, invite } = third;
     hosts[2]?.close();
     // The tab is offline and has only its stored data.
-    const lonely = new Tabs();
+    const lonely = Tabs.onDisk();
     const [, , database] = tabs.databases;
     if (database !== undefined) lonely.databases[2] = database;
     const offline = lonely.open(2);
@@ -90,7 +90,7 @@ describe('an outbox', () => {
   });
 
   test('is deleted with its member', async () => {
-    const tabs = new Tabs();
+    const tabs = Tabs.onDisk();
     const { group } = await tabs.waitToJoin(list, { outbox });
     void propose(group, 'x');
     await tabs.until(() => group.pending[0]?.isPersisted === true, 'it to be kept');
@@ -102,7 +102,7 @@ describe('an outbox', () => {
   });
 
   test('rejects commands with BUSY beyond maxCommands or maxBytes', async () => {
-    const tabs = new Tabs();
+    const tabs = Tabs.onDisk();
     const { group } = await tabs.waitToJoin(list, { outbox: { maxCommands: 2, maxBytes: 1000 } });
     void propose(group, 'x'.repeat(900));
     await expect(tabs.outcome(propose(group, 'y'.repeat(900)))).rejects.toMatchObject({ code: 'BUSY' });

@@ -60,6 +60,11 @@ export class Tabs {
     seedCrypto(seed);
   }
 
+  /** Creates tabs whose databases count as disks. */
+  static onDisk(seed = 1): Tabs {
+    return Object.assign(new Tabs(seed), { durability: 'strict' });
+  }
+
   open(number: number, more: Partial<Pick<HostDeps, 'idle' | 'connector'>> = {}): Host {
     const database = (this.databases[number] ??= this.#newDatabase(number));
     return this.hostOn(database, database.host, more);

@@ -60,7 +60,7 @@ export const secondRules: Rules = defineMachine({
 
 export interface TabOptions extends SyncOptions<Guests, string, number> {
   readonly rules?: Rules;
-  readonly outbox?: boolean;
+  readonly outbox?: boolean | undefined;
 }
 
 interface TabProcess {
@@ -104,7 +104,7 @@ export class TrackedTabs {
   }
 
   /** Reloads the organizer's page. With the second rules, a tracker can then upgrade the group. */
-  async reloadOrganizer(rules: Rules): Promise<void> {
+  async reloadOrganizer(rules: Rules = firstRules): Promise<void> {
     const invite = decodeInvite(this.organizer.invite);
     this.organizer.close();
     this.organizer = await this.time.opened(this.time.open(0).join(rules, invite, { autopilot: false }));
@@ -160,7 +160,7 @@ export class TrackedTabs {
   }
 
   async #track({ number, host, page }: TabProcess, given: TabOptions): Promise<TrackedTab> {
-    const { rules = firstRules, outbox = true, ...options } = given;
+    const { rules = firstRules, outbox, ...options } = given;
     const invite = decodeInvite(this.organizer.invite);
     const group = await this.time.outcome(host.join(rules, invite, { outbox, autopilot: false }));
     await this.time.outcome(group.control.whenLoaded(() => undefined));

@@ -92,7 +92,7 @@ export class UserName {
     const proposal = { name, isPending: true };
     this.#last = proposal;
     this.#proposedAt = this.#init.clock.now();
-    // Without an outbox, a timeout would withdraw the name of a user who is offline.
+    // Outside the outbox, a timeout would withdraw the name of a user who is offline.
     this.#init.act({ kind: 'name', name }, { timeoutMs: Infinity }).then(
       () => (proposal.isPending = false),
       (error: unknown) => {

@@ -4,7 +4,14 @@
  */
 import type { RaftError } from '../../errors.ts';
 import type { KeptWrite } from '../../storage/kept-table.ts';
-import type { OutboxChange, OutboxContent, Placement, Storage, StoredProposal } from '../../storage/storage.ts';
+import type {
+  Durability,
+  OutboxChange,
+  OutboxContent,
+  Placement,
+  Storage,
+  StoredProposal,
+} from '../../storage/storage.ts';
 
 /** Called with null when a change is durable, or with QUOTA_EXCEEDED if the store is full. */
 type Done = (error: RaftError | null) => void;
@@ -30,23 +37,19 @@ interface PlacementChange {
 
 /** Changes that are written together. */
 interface OutboxChanges {
-  readonly add: Addition[];
+  /** By the command's number. */
+  readonly add: Map<number, Addition>;
   readonly remove: Removal[];
   placementChange: PlacementChange | null;
 }
 
-const noChanges = (): OutboxChanges => ({ add: [], remove: [], placementChange: null });
-
-export interface OutboxInit {
-  readonly storage: Pick<Storage, 'outbox' | 'keep'>;
-  /** Whether new commands are stored. Commands restored at startup remain stored until they settle in either case. */
-  readonly keepsNew: boolean;
-}
+const noChanges = (): OutboxChanges => ({ add: new Map(), remove: [], placementChange: null });
 
 export class Outbox {
   /** The contents of the outbox at startup. */
   readonly restored: OutboxContent;
-  keepsNew: boolean;
+  /** Whether the stored commands outlive this page or process. */
+  readonly isPersistent: boolean;
   readonly #storage: Pick<Storage, 'keep'>;
   #lastNumber: number;
   #queued: OutboxChanges = noChanges();
@@ -54,11 +57,13 @@ export class Outbox {
   /** Whether writes are paused until the next tick, because the store was full. */
   #isPaused = false;
 
-  constructor({ storage, keepsNew }: OutboxInit) {
-    this.restored = storage.outbox;
-    this.keepsNew = keepsNew;
+  constructor(storage: Pick<Storage, 'outbox' | 'keep'>, durability: Durability) {
+    const { placement } = storage.outbox;
+    // A command can be stored after one with a higher number, and a custom store may list them as they were added.
+    const commands = [...storage.outbox.commands].sort((one, other) => one.number - other.number);
+    this.restored = { placement, commands };
+    this.isPersistent = durability !== 'memory';
     this.#storage = storage;
-    const { placement, commands } = this.restored;
     this.#lastNumber = Math.max(placement?.last ?? 0, commands.at(-1)?.number ?? 0);
   }
 
@@ -70,30 +75,30 @@ export class Outbox {
   /** Whether no write is in flight or needed. A queued placement that no command waits for does not count. */
   get isIdle(): boolean {
     const { add, remove, placementChange } = this.#queued;
-    return !this.#isWriting && add.length + remove.length === 0 && (placementChange?.done ?? null) === null;
+    return !this.#isWriting && add.size + remove.length === 0 && (placementChange?.done ?? null) === null;
   }
 
-  /** Returns whether the command with this outbox number, and all later ones, are still queued for the next write. */
+  /** Returns whether the command with this outbox number is still queued for the next write. */
   isQueued(number: number): boolean {
-    const [first] = this.#queued.add;
-    return first !== undefined && first.command.number <= number;
+    return this.#queued.add.has(number);
+  }
+
+  /** Returns the number of a new command, which fixes its place in the order even if it is stored only later. */
+  reserve(): number {
+    return ++this.#lastNumber;
   }
 
   /**
-   * Queues a command for the next write, and returns its number in the outbox.
+   * Queues a command for the next write.
    * @param kept written in the same transaction, or not at all
    */
-  add(command: Omit<StoredProposal, 'number'>, done: Done, kept?: KeptWrite): number {
-    const number = ++this.#lastNumber;
-    this.#queued.add.push({ command: { number, ...command }, done, kept });
-    return number;
+  add(command: StoredProposal, done: Done, kept?: KeptWrite): void {
+    this.#queued.add.set(command.number, { command, done, kept });
   }
 
   /** Cancels the addition of a command. Returns false if its write has already started. */
   cancel(number: number): boolean {
-    const at = this.#queued.add.findIndex(({ command }) => command.number === number);
-    if (at !== -1) this.#queued.add.splice(at, 1);
-    return at !== -1;
+    return this.#queued.add.delete(number);
   }
 
   /**
@@ -124,7 +129,7 @@ export class Outbox {
     if (isTick) this.#isPaused = false;
     const { add, remove, placementChange } = this.#queued;
     const isDue = remove.some(({ isUrgent }) => isTick || isUrgent) || (placementChange?.done ?? null) !== null;
-    if (this.mayWrite && (isDue || (add.length > 0 && !mayCommandsWait))) this.#store(changed, failed);
+    if (this.mayWrite && (isDue || (add.size > 0 && !mayCommandsWait))) this.#store(changed, failed);
   }
 
   #store(changed: () => void, failed: (error: RaftError) => void): void {
@@ -144,7 +149,7 @@ export class Outbox {
   }
 
   #stored({ add, remove, placementChange }: OutboxChanges): void {
-    for (const { done } of add) done(null);
+    for (const { done } of add.values()) done(null);
     placementChange?.done?.(null);
     for (const { done } of remove) done();
   }
@@ -161,15 +166,16 @@ export class Outbox {
       sentTo = placementChange.placement?.last ?? 0;
       this.#queued.placementChange ??= placementChange;
     } else placementChange?.done(error);
-    this.#queued.add.unshift(...add.filter(({ command }) => command.number <= sentTo));
-    for (const { command, done } of add) if (command.number > sentTo) done(error);
+    for (const [number, addition] of add) if (number <= sentTo) this.#queued.add.set(number, addition);
+    for (const [number, { done }] of add) if (number > sentTo) done(error);
   }
 }
 
 function asChange({ add, remove, placementChange }: OutboxChanges): OutboxChange {
-  const kept = [...add, ...remove].flatMap((change) => change.kept ?? []);
+  const additions = [...add.values()];
+  const kept = [...additions, ...remove].flatMap((change) => change.kept ?? []);
   return {
-    add: add.map(({ command }) => command),
+    add: additions.map(({ command }) => command),
     remove: remove.map(({ number }) => number),
     ...(placementChange && { placement: placementChange.placement }),
     ...(kept.length > 0 && { kept }),

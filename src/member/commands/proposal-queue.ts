@@ -80,8 +80,17 @@ export class ProposalQueue<Result> {
     return this.#settledTo + this.#assigned.length;
   }
 
+  get assigned(): Iterable<Proposal<Result>> {
+    return this.#assigned;
+  }
+
   get unassigned(): readonly Proposal<Result>[] {
     return this.#unassigned;
+  }
+
+  /** The proposals that have no outcome yet, in order. */
+  get unsettled(): readonly Proposal<Result>[] {
+    return [...this.#assigned, ...this.#unassigned];
   }
 
   /** All pending proposals, in order. Returns the same array until the queue changes. */

@@ -27,7 +27,7 @@ export const ofOtherUserError = (): RaftError =>
     userMessage: 'The change was not sent, because this browser had become another member.',
   });
 
-/** Whether a command is persisted in the outbox, and so survives a restart: not stored, being written, or durable. */
+/** Whether the outbox has a command: not stored, being written, or written. */
 export type OutboxState = 'not-persisted' | 'persisting' | 'persisted';
 
 /** An outcome that is reported once the log up to `index` is stored on enough disks. */
@@ -47,6 +47,10 @@ export interface ProposalHandle {
   /** The command's sequence number in this member's session; null until one is assigned for sending. */
   readonly sequence: number | null;
   readonly outboxState: OutboxState;
+  /** Whether the command survives a restart: it is written to an outbox, and that is not in memory. */
+  readonly isPersisted: boolean;
+  /** Whether the command is stored before it is sent, so that it outlasts its call's timeout and this instance. */
+  readonly needsOutbox: boolean;
   /** See `StoredProposal.madeBy`. */
   readonly madeBy?: Maker | undefined;
   /** The index of the entry that applied the command; null while it is pending, and if it failed. */
@@ -142,7 +146,9 @@ export class Proposal<Result> implements RestoredProposal<Result>, ProposalTimes
   sequence: number | null = null;
   index: Index | undefined = undefined;
   outboxState: OutboxState = 'not-persisted';
-  /** The command's number in the outbox; null if it was not added to an outbox. */
+  isPersisted = false;
+  needsOutbox = false;
+  /** The number under which the outbox has the command, or would store it; null without an outbox. */
   outboxNumber: number | null = null;
   /** Whether a copy was sent in a separate session, so that the command may take effect without a sequence number. */
   isSentAhead = false;

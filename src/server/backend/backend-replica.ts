@@ -99,7 +99,9 @@ export class BackendReplica {
     const shared = { database, durability: 'strict', locks: lockedForever } as const;
     const host = await openBackendHost({ database, shared, clock, connect, feature, isGuest: !isOwned });
     try {
-      return new BackendReplica(init, host, database, await host.open(machine, record, options), found);
+      // This replica is in memory, and could lock no outbox.
+      const group = await host.open(machine, record, { ...options, outbox: false });
+      return new BackendReplica(init, host, database, group, found);
     } catch (error) {
       host.close();
       throw error;

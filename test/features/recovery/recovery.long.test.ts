@@ -10,7 +10,7 @@ import { list, type List, Tabs } from '../../host/tabs.ts';
 const fixed: OpeningOptions<unknown> = { autopilot: false };
 
 async function three(options = fixed) {
-  const tabs = new Tabs();
+  const tabs = Tabs.onDisk();
   const { hosts, groups } = await tabs.gather(3, options);
   const [first, second, third] = groups as [List, List, List];
   await tabs.outcome(first.propose('old'));

@@ -68,7 +68,7 @@ test('the primary tab yields only once to a newer tab that never takes the lock'
     browser.open(1, { shared: { database, locks, durability: 'strict' } }).join(newer, primary.invite),
   );
   await tabs.pass(500);
-  expect(reopened).toHaveBeenCalledOnce();
+  expect(reopened.mock.calls.filter(([id]) => id !== outboxStore(primary.id, 2))).toHaveLength(1);
   expect(await tabs.outcome(primary.propose('second'))).toBe(2);
 });
 
@@ -143,7 +143,7 @@ test("a tab that closes while it opens a closed tab's outbox releases that outbo
   const { database } = browser;
   const open = database.storage.bind(database);
   vi.spyOn(database, 'storage').mockImplementation((id) => {
-    if (id === outboxStore(primary.id, 1)) next.close();
+    if (id === outboxStore(primary.id, 3)) next.close();
     return open(id);
   });
   closing.close();

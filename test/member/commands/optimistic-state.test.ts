@@ -42,7 +42,15 @@ class Proposer {
 
   propose(command: string): void {
     const payload = encodeCommand(machine, command);
-    const rest = { time: 5, wallTime: 5, sequence: null, outboxState: 'not-persisted' as const, withdraw: () => false };
+    const rest = {
+      time: 5,
+      wallTime: 5,
+      sequence: null,
+      outboxState: 'not-persisted' as const,
+      isPersisted: false,
+      needsOutbox: false,
+      withdraw: () => false,
+    };
     const held = {
       get: (): void => {
         this.visits++;

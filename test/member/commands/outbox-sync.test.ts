@@ -8,7 +8,7 @@ import { Outbox } from '../../../src/member/commands/outbox.ts';
 import { defaultProposalLimits } from '../../../src/member/member-options.ts';
 import type { ProposalOutcome } from '../../../src/member/commands/proposal.ts';
 import type { ProposalBatch } from '../../../src/member/commands/proposal-queue.ts';
-import { Proposals } from '../../../src/member/commands/proposals.ts';
+import { type OutboxPolicy, Proposals } from '../../../src/member/commands/proposals.ts';
 import type { OutboxChange } from '../../../src/storage/storage.ts';
 import { MemoryOutbox } from '../../../toolkit/world/memory-disk.ts';
 
@@ -46,13 +46,14 @@ class SlowStore {
   }
 }
 
-function run(store: SlowStore, keepsNew = true) {
+function run(store: SlowStore, policy: OutboxPolicy = 'all') {
   const proposals = new Proposals<number>(
     () => `s${++store.sessions}` as SessionId,
     { now: () => 0, wallTime: () => 0 },
     defaultProposalLimits,
-    keepsNew || store.outbox.commands.length > 0 ? new Outbox({ storage: store, keepsNew }) : null,
+    policy !== 'none' || store.outbox.commands.length > 0 ? new Outbox(store, 'strict') : null,
   );
+  proposals.setOutboxPolicy(policy);
   const outcomes: ProposalOutcome<number>[] = [];
   const add = (byte: number) => proposals.add(Uint8Array.of(byte), 0, (outcome) => outcomes.push(outcome));
   return { proposals, outcomes, add };
@@ -407,7 +408,9 @@ class Sessions implements SessionLookup<number> {
   }
 }
 
-/** A tab that randomly proposes, withdraws, closes, crashes and reopens, on a disk that is sometimes full. */
+const policies = ['all', 'requested', 'requested', 'requested', 'none'] as const;
+
+/** A tab that randomly submits, proposes, withdraws, closes, crashes and reopens, on a disk that is sometimes full. */
 class RestlessTab {
   readonly #random: Random;
   readonly #isBusy: boolean;
@@ -418,6 +421,8 @@ class RestlessTab {
   #proposals: Proposals<number>;
   #isWithoutOutbox = false;
   #given = 0;
+  /** The instance that has added each command. */
+  readonly #instances = new Map<number, object>();
   /** The outcome reported for each command. `kept` has the commands that were persisted when their instance ended. */
   readonly told = new Map<number, ProposalOutcome<number>>();
   readonly kept = new Set<number>();
@@ -435,11 +440,13 @@ class RestlessTab {
   #tell(id: number, outcome: ProposalOutcome<number>): void {
     expect(this.told.has(id), `command ${id} ended before`).toBe(false);
     this.told.set(id, outcome);
+    // Later commands do not wait for one whose session has expired.
+    if (outcome.kind === 'failed' && outcome.error.code === 'SESSION_FORGOTTEN') this.#instances.set(id, {});
     if (outcome.kind === 'applied') expect(outcome.result).toBe(id);
   }
 
   #open(): Proposals<number> {
-    const { proposals } = run(this.#store, this.#chance(80));
+    const { proposals } = run(this.#store, policies[this.#random.below(policies.length)]);
     for (const one of proposals.restored) {
       const id = idOf(one.payload);
       // The previous instance may have reported an unknown outcome.
@@ -499,7 +506,10 @@ class RestlessTab {
 
   #give(): void {
     const id = ++this.#given;
-    this.#proposals.add(Uint8Array.of(id >> 8, id & 255), 0, (outcome) => this.#tell(id, outcome));
+    this.#instances.set(id, this.#proposals);
+    const add = () => this.#proposals.add(Uint8Array.of(id >> 8, id & 255), 0, (outcome) => this.#tell(id, outcome));
+    if (this.#chance(50)) this.#proposals.storing(add);
+    else add();
   }
 
   /** Releases or reacquires the outbox, as a page does when it enters or leaves the back-forward cache. */
@@ -507,9 +517,9 @@ class RestlessTab {
     const proposals = this.#proposals;
     if (this.#isWithoutOutbox) {
       this.#store.crash();
-      proposals.moveTo(new Outbox({ storage: this.#store, keepsNew: true }));
+      proposals.moveTo(new Outbox(this.#store, 'strict'));
       const notKept = proposals.list.filter(
-        ({ sequence, outboxState }) => sequence === null && outboxState === 'not-persisted',
+        ({ sequence, needsOutbox, outboxState }) => sequence === null && needsOutbox && outboxState === 'not-persisted',
       );
       expect(notKept).toEqual([]);
     }
@@ -526,7 +536,10 @@ class RestlessTab {
       this.#give();
     } else if (next >= 20 && next < 26) {
       const { list } = proposals;
-      list[this.#random.below(list.length)]?.withdraw(new RaftError('ABORTED', 'not wanted', { outcome: 'not-done' }));
+      const chosen = list[this.#random.below(list.length)];
+      // If its removal is lost, it is reported as unknown, and can be applied after later commands.
+      if (chosen?.withdraw(new RaftError('ABORTED', 'not wanted', { outcome: 'not-done' })))
+        this.#instances.set(idOf(chosen.payload), {});
     } else if (next < 45) this.#send();
     else if (next < 60) this.#deliver();
     else if (next < 72) this.#apply(this.#random.below(4));
@@ -538,12 +551,27 @@ class RestlessTab {
       this.#log.push({ session: proposals.session, sequence: 0, known: 0, id: 0 });
     else if (next < 96) this.#end(this.#chance(50));
     else if (next < 97) this.#replace();
+    else if (next < 98 && this.#chance(20)) proposals.setOutboxPolicy('all');
     else this.#giveUpOutbox();
     this.#proposals.flush();
   }
 
+  /** Sorts the commands of each instance among their places. An instance's last ones can arrive after the next's. */
+  inOrder(ids: readonly number[]): readonly number[] {
+    const rest = [...ids].sort((one, other) => one - other);
+    const takeNext = (id: number): number[] =>
+      rest.splice(
+        rest.findIndex((other) => this.#instances.get(other) === this.#instances.get(id)),
+        1,
+      );
+    return ids.flatMap(takeNext);
+  }
+
   /** Runs without faults until no command is pending, and returns the ids of the applied commands. */
   settle(): readonly number[] {
+    // A withdrawn command is not pending, but its removal can wait for a tick after the disk was full.
+    while (this.#store.changes.length > 0) this.#store.complete();
+    this.#proposals.tick();
     for (let i = 0; i < 200 && this.#proposals.pending + this.#store.changes.length > 0; i++) {
       this.#proposals.tick();
       while (this.#store.changes.length > 0) this.#store.complete();
@@ -561,7 +589,7 @@ class RestlessTab {
 const idOf = ([high = 0, low = 0]: Uint8Array): number => 256 * high + low;
 
 test('C1 under random crashes and faults, each command is applied at most once and its reported outcome is correct', () => {
-  for (let seed = 1; seed <= 150; seed++) {
+  for (let seed = 1; seed <= 400; seed++) {
     const tab = new RestlessTab(seed);
     for (let i = 0; i < 300; i++) tab.step();
     const done = tab.settle();
@@ -570,6 +598,7 @@ test('C1 under random crashes and faults, each command is applied at most once a
       const isOpen = outcome.kind === 'failed' && outcome.error.outcome === 'unknown';
       if (!isOpen) expect(done.includes(id), `seed ${seed}, command ${id}`).toBe(outcome.kind === 'applied');
     }
+    expect(done, `the order of seed ${seed}`).toEqual(tab.inOrder(done));
     for (const id of tab.kept) expect(tab.told.has(id), `seed ${seed}, command ${id}, which was kept`).toBe(true);
   }
 });
