@@ -5,7 +5,7 @@ import { options } from './src/lib/server/options.ts';
 
 export default {
   plugins: [
-    releases('src/lib/auction.ts', { export: 'auction', strict: true }),
+    releases('src/lib/auction.ts', { export: 'auction' }),
     sveltekit({ adapter: adapter() }),
     flotilla(options),
   ],

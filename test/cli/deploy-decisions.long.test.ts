@@ -21,8 +21,10 @@ case "$*" in *"\${FAILING:-nothing}") exit \${STATUS:-3};; esac
 `;
 
 /** Creates a project, and makes it the current directory of a Node that is new enough. */
-function enterProject(files: Files = {}, strict = true): ProjectFolder {
-  const plugins = [{ name: pluginName, api: { file: 'rules.js', export: 'machine', folder: 'releases', strict } }];
+function enterProject(files: Files = {}, hasPlugin = true): ProjectFolder {
+  const plugins = hasPlugin
+    ? [{ name: pluginName, api: { file: 'rules.js', export: 'machine', folder: 'releases' } }]
+    : [];
   const project = new ProjectFolder({
     'package.json': '{ "type": "module" }',
     'vite.config.ts': `export default ${JSON.stringify({ plugins })};`,
@@ -102,8 +104,8 @@ test('says that nothing was checked on a new site', async () => {
   expect(output).toMatch(/Not checked.*has no list/);
 });
 
-test('says that nothing was checked without `strict`', async () => {
-  expect((await run(enterProject({}, false))).output).toMatch(/Not checked.*strict/);
+test('says that nothing was checked without the plugin', async () => {
+  expect((await run(enterProject({}, false))).output).toMatch(/Not checked.*lacks the plugin/);
 });
 
 test.each<Variables>([{ CI: '1' }, { RENDER: 'true' }, { FLOTILLA_BUILD: 'production' }])(
@@ -129,9 +131,9 @@ describe.each([1, 2])('a step that exits with %i', (status) => {
   test.each<[string, boolean, Variables]>([
     ['on a laptop', true, {}],
     ['in CI', true, { CI: '1' }],
-    ['without `strict`', false, {}],
-  ])('ends the deployment %s', async (_, strict, variables) => {
-    const project = enterProject({ 'wrangler.jsonc': '{ "name": "app" }' }, strict);
+    ['without the plugin', false, {}],
+  ])('ends the deployment %s', async (_, hasPlugin, variables) => {
+    const project = enterProject({ 'wrangler.jsonc': '{ "name": "app" }' }, hasPlugin);
     const all = { ...variables, STATUS: String(status), SITE: await siteWith() };
     for (const [place, step] of ['release', 'build', 'deploy'].entries()) {
       const result = await run(project, [], { ...all, FAILING: step });

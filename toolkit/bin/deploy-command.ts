@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { finish } from '../../src/cli/command-line.ts';
 
 const notes = `
-With the plugin's option \`strict\`, it first checks that this checkout has every release of the live site,
+It first checks that this checkout has every release of the live site,
 whose address it records in flotilla-sites.json.
 With --dry-run, it releases and publishes nothing, and needs no account.
 \`flotilla deploy -- --help\` lists Wrangler's options.

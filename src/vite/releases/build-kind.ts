@@ -1,4 +1,4 @@
-/** Tells from environment variables what a build is for. Only the option `strict` makes that matter. */
+/** Tells from environment variables what a build is for. */
 import { Refusal } from './refusal.ts';
 
 export type Variables = Readonly<Record<string, string | undefined>>;

@@ -1,5 +1,5 @@
 /** `releases`: the Vite plugin for `flotilla release`. Its checks load only when a build starts. */
-import { callOptions, flag, invalid, text, validator } from '../../arguments.ts';
+import { callOptions, text, validator } from '../../arguments.ts';
 import type { Asset, PreparedBuild } from './released-build.ts';
 import { defaultSettings, isSiteUrl, pluginName, type ReleaseSettings, type ViteConfig } from './settings.ts';
 
@@ -9,13 +9,9 @@ export interface ReleasesOptions {
   readonly export?: string | undefined;
   /** The folder of the machine's releases, relative to Vite's root. Each machine needs its own. Default: `releases`. */
   readonly folder?: string | undefined;
-  /**
-   * Refuses a deployment that has unreleased rules or types, or lacks a release of the live site. A pull request's
-   * preview builds without a release, and has groups of its own. `flotilla release` then also refuses rules that use a
-   * clock or randomness which the group's seal does not cover. Default: `false`.
-   */
-  readonly strict?: boolean | undefined;
-  /** The URL of the live site. Needs `strict`. Default: what `flotilla deploy` has recorded, or the host names. */
+  /** Has no effect, because the checks of a deployment always run. */
+  readonly strict?: true | undefined;
+  /** The URL of the live site. Default: what `flotilla deploy` has recorded, or the host names. */
   readonly site?: string | undefined;
 }
 
@@ -36,7 +32,11 @@ const validateOptions = callOptions<ReleasesOptions>({
     (given) => typeof given === 'string' && /^[\p{ID_Continue}$]+$/u.test(given),
   ),
   folder: validatePath,
-  strict: flag,
+  strict: validator(
+    'true or absent, because an unchecked deployment can halt every group: remove the option, and if the live site ' +
+      'cannot be reached, set the variable FLOTILLA_ALLOW_UNREACHABLE_SITE=1',
+    (given) => given === true,
+  ),
   site: validator('a URL such as https://example.com', isSiteUrl),
 });
 
@@ -73,18 +73,14 @@ function createPlugin(settings: ReleaseSettings, isWorker = false): ReleasesPlug
 
 /**
  * Returns a plugin that builds a machine from the releases that `flotilla release` has frozen. The build fails for
- * unreleased rules, an edited release or a changed package. The dev server, Vitest and a build with `--mode test` run
- * the working file, as does a build before the first release, unless `strict` refuses that as a deployment.
+ * unreleased rules, an edited release or a changed package. A deployment also fails without a first release, for
+ * unreleased types, or if it lacks a release of the live site. A pull request's preview needs no release, and has
+ * groups of its own. The dev server, Vitest and a build with `--mode test` run the working file, as does a local build
+ * before the first release.
  * @param file the module that defines the machine, relative to Vite's root
  * @throws RaftError INVALID_ARGUMENT
  */
 export function releases(file: string, options: ReleasesOptions = {}): ReleasesPlugin {
-  const {
-    export: name = defaultSettings.export,
-    folder = defaultSettings.folder,
-    strict,
-    site,
-  } = validateOptions(options);
-  if (site !== undefined && strict !== true) throw invalid('`site` needs `strict: true`');
-  return createPlugin({ file: validatePath(file, 'file'), export: name, folder, strict, site });
+  const { export: name = defaultSettings.export, folder = defaultSettings.folder, site } = validateOptions(options);
+  return createPlugin({ file: validatePath(file, 'file'), export: name, folder, site });
 }

@@ -6,8 +6,6 @@ export interface ReleaseSettings {
   readonly export: string;
   /** The folder of the releases, relative to Vite's root. */
   readonly folder: string;
-  /** Whether a deployment must have only released rules, and every release of the live site. */
-  readonly strict?: boolean | undefined;
   /** The URL of the live site, if the configuration names it. */
   readonly site?: string | undefined;
 }
@@ -35,9 +33,6 @@ export interface ViteConfig {
 
 export const settingsIn = ({ plugins }: Pick<ViteConfig, 'plugins'>): ReleaseSettings[] =>
   plugins.filter(({ name }) => name === pluginName).map(({ api }) => api as ReleaseSettings);
-
-export const strictSettingsIn = (config: Pick<ViteConfig, 'plugins'>): ReleaseSettings[] =>
-  settingsIn(config).filter(({ strict }) => strict);
 
 export const isSiteUrl = (given: unknown): boolean =>
   typeof given === 'string' && /^https?:\/\//.test(given) && URL.canParse(given);

@@ -82,27 +82,25 @@ function usesPackage({ externals }: ReachedCode, name: string): boolean {
 }
 
 /**
- * Returns warnings about the uses that a seal does not make safe. With `strict`, it refuses most of them instead.
- * @param options the plugin's `strict`, and how the machine runs under a seal
+ * Refuses the uses that a seal does not make safe, and returns warnings about those that need only care.
+ * @param options how the machine runs under a seal
  * @throws Refusal
  */
 export async function checkUnpinnedInput(
   working: WorkingRules,
   drafts: Iterable<string>,
-  options: RunOptions & { readonly strict: boolean },
+  options: RunOptions,
 ): Promise<string[]> {
   const replayed = await replayedCode(working, drafts);
   const found = replayed.flatMap(findPinningGaps);
   // A draft can share a helper with the rules.
   const gaps = found.filter(({ text }, i) => found.findIndex((other) => other.text === text) === i);
-  for (const { linker, parts } of options.strict ? replayed : []) {
+  for (const { linker, parts } of replayed) {
     const origins = new Origins(linker);
     for (const part of parts) refuseIn(part, origins, options.pinned, gaps);
   }
-  const texts = gaps.map(({ text }) => text);
   const used = cachingPackages.filter((name) => replayed.some((code) => usesPackage(code, name)));
-  const refused = [...(options.strict ? texts : []), ...(options.region === 'group' ? used.map(cachingRefusal) : [])];
+  const refused = [...gaps.map(({ text }) => text), ...(options.region === 'group' ? used.map(cachingRefusal) : [])];
   if (refused.length > 0) throw new Refusal('Nothing was released:', ...refused, `Then run ${releaseCommand} again.`);
-  if (options.region === 'utc' && used.includes('@internationalized/date')) texts.push(zoneCacheAdvice);
-  return texts.map((text) => `Warning: ${text}`);
+  return options.region === 'utc' && used.includes('@internationalized/date') ? [`Warning: ${zoneCacheAdvice}`] : [];
 }

@@ -29,7 +29,6 @@ describe('the rules', () => {
 
   test.each(['CI', 'NETLIFY'])('get no release that would be lost with its checkout (%s)', async (variable) => {
     const project = new LedgerProject();
-    project.configure({ strict: variable !== 'CI' });
     vi.stubEnv(variable, 'true');
     expect(await project.refusal()).toContain('would be lost');
     expect(await project.refusal({ first: true })).toContain('would be lost');
@@ -44,9 +43,8 @@ describe('the rules', () => {
     expect(await project.check()).toBe(await project.firstId());
   });
 
-  test('may read the clock in a strict project unless it has `pinned: false`', async () => {
+  test('may read the clock unless they have `pinned: false`', async () => {
     const project = new LedgerProject();
-    project.configure({ strict: true });
     project.edit(project.file, 'result: null', 'result: Date.now()');
     project.edit(project.file, 'name:', 'pinned: false, name:');
     expect(await project.refusal()).toContain('differs at each replay');
@@ -242,10 +240,8 @@ describe('a new shape that shows only in the types', () => {
     return { project, first };
   }
 
-  test('fails a strict check, and is a warning in another', async () => {
+  test('fails the check', async () => {
     const { project } = await withField('note?: string');
-    expect(await project.release({ check: true })).toMatch(/Warning: .*state\.payments\[\]\.note/);
-    project.configure({ strict: true });
     expect(await project.refusal({ check: true })).toContain('state.payments[].note');
   });
 

@@ -1,4 +1,4 @@
-/** Strict deployments with the real command, Git and Vite. A site on loopback serves the last published build. */
+/** Deployments with the real command, Git and Vite. A site on loopback serves the last published build. */
 import { chmodSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { fullTier } from '../../cases.ts';
@@ -19,7 +19,6 @@ usePackedPackage();
 
 const slow = { ...fullTier, timeout: 400_000 };
 const list = 'flotilla-releases.json';
-const strictConfig = configSource.replace("'src/board.ts'", "'src/board.ts', { strict: true }");
 
 const serve = (folder: ProjectFolder): Promise<string> =>
   startSite(({ url = '' }, response) => {
@@ -33,7 +32,9 @@ test(
   async () => {
     const live = new ProjectFolder();
     const site = await serve(live);
-    const project = new ToolProject({ 'vite.config.js': strictConfig.replace('true', `true, site: '${site}'`) });
+    const project = new ToolProject({
+      'vite.config.js': configSource.replace("'src/board.ts'", `'src/board.ts', { site: '${site}' }`),
+    });
     const host = { CI: 'true', WORKERS_CI: '1', FLOTILLA_PRODUCTION_BRANCH: 'main' };
     async function push<Result>(branch: string, build: () => Promise<Result>): Promise<Result> {
       Object.assign(project.env, host, { WORKERS_CI_BRANCH: branch });
@@ -71,7 +72,7 @@ test(
 );
 
 test('only a deployment refuses a shape that shows only in the types', slow, async () => {
-  const project = new ToolProject({ 'vite.config.js': strictConfig });
+  const project = new ToolProject();
   await project.release();
   project.edit('src/board.ts', '{ id: string }', '{ id: string; note?: string }');
   await project.build();
@@ -93,7 +94,6 @@ test('`deploy` records its site, and releases nothing on a host or in a stale cl
   const live = new ProjectFolder();
   const site = await serve(live);
   const files = {
-    'vite.config.js': strictConfig,
     'wrangler.json': '{ "build": { "command": "vite build" } }',
     'new-node.js': "Object.defineProperty(process.versions, 'node', { value: '24.0.0' });",
     'bin/npx': npx,

@@ -89,7 +89,7 @@ export const machine = defineMachine({
 });
 `;
 
-test('a new shape in the types needs a release, which only a strict check enforces', fullTier, async () => {
+test('a new shape in the types needs a release', fullTier, async () => {
   const project = new ToolProject({ 'src/board.ts': cards, 'src/card.ts': 'export type Card = { text: string };' });
   await project.release();
   project.edit('src/card.ts', 'text', 'readonly text');
@@ -99,9 +99,6 @@ test('a new shape in the types needs a release, which only a strict check enforc
 
   project.edit('src/card.ts', ' }', '; tags: string[] }');
   project.env.CI = 'true';
-  for (const args of [[], ['--check'], ['--dry-run']])
-    expect(await project.release(...args)).toMatch(/Warning: .*state\[\]\.tags/);
-  project.edit('vite.config.js', "'src/board.ts'", "'src/board.ts', { strict: true }");
   for (const args of [[], ['--check']]) expect(await project.refusal(...args)).toContain('state[].tags');
 
   project.env.CI = 'false';

@@ -16,7 +16,6 @@ test('releases and builds rules whose barrel file has code of the page', fullTie
     'src/shared/page.css': '',
     'src/shared/dialog.ts': 'export {};',
   });
-  project.edit('vite.config.js', "board.ts'", "board.ts', { strict: true }");
   project.edit('src/board.ts', 'export const limit = 3;', "import { most as limit } from './shared';");
   project.edit('src/board.ts', 'result: null', 'result: Date.now()');
   project.edit('src/board.ts', "name: 'board',", "name: 'board', pinned: false,");

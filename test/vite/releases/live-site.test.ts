@@ -15,7 +15,7 @@ const newerList = JSON.stringify({ releases: [own, other] });
 const released = (): ProjectFolder => new ProjectFolder({ [`releases/${own}/release.json`]: '{}' });
 
 function configOf({ root }: ProjectFolder, site?: string): SiteConfig {
-  const plugins = [releases('a.ts', { strict: true, site }), releases('b.ts', { strict: true, folder: 'second' })];
+  const plugins = [releases('a.ts', { site }), releases('b.ts', { folder: 'second' })];
   return { root, plugins, logger: { warn: () => undefined } };
 }
 
@@ -53,8 +53,9 @@ test.each<[Variables, string]>([
 test('refuses to guess what a build is for, and options that would check nothing', () => {
   expect(() => buildKind({ CF_PAGES: '1', CF_PAGES_BRANCH: 'live' })).toThrow('FLOTILLA_PRODUCTION_BRANCH');
   expect(() => buildKind({ FLOTILLA_BUILD: 'prod' })).toThrow('not "prod"');
-  expect(() => releases('a.ts', { site: 'https://a.example' })).toThrow('needs `strict: true`');
-  expect(() => releases('a.ts', { strict: true, site: 'a.example' })).toThrow('a URL');
+  expect(() => releases('a.ts', { strict: false as never })).toThrow(/remove the option.*ALLOW_UNREACHABLE_SITE/);
+  expect(releases('a.ts', { strict: true })).toMatchObject({ api: { file: 'a.ts' } });
+  expect(() => releases('a.ts', { site: 'a.example' })).toThrow('a URL');
 });
 
 test.each([

@@ -24,7 +24,7 @@ function projectWith(options: string, code = ''): FrozenProject {
 }
 
 const check = (project: FrozenProject, options = {}, drafts: string[] = []): Promise<string[]> =>
-  checkUnpinnedInput(project.working(), drafts, { strict: false, pinned: true, region: 'group', ...options });
+  checkUnpinnedInput(project.working(), drafts, { pinned: true, region: 'group', ...options });
 
 const inDue = 'in `due`';
 const inInitial = 'to build `initial`';
@@ -49,8 +49,8 @@ test.each<[string, string, string?]>([
   [forId, 'apply(_, command) { const id = command.id ?? now(); return { id }; }'],
   [forId, 'apply(item, _, { author }) { item.id = author.id + Date.now(); }'],
   [forId, 'apply: (table, item) => table.set(`${Date.now()}`, item)'],
-])('warns of a use %s: %s', async (problem, options, code) => {
-  expect(await check(projectWith(options, code))).toEqual([expect.stringContaining(problem)]);
+])('refuses a use %s: %s', async (problem, options, code) => {
+  await expect(check(projectWith(options, code))).rejects.toThrow(problem);
 });
 
 test.each<[string, string?]>([
@@ -67,28 +67,29 @@ test.each<[string, string?]>([
   ['initial: reduce(undefined, {})', 'const reduce = (list = [], { type }) => (type ? [now()] : list);'],
   ['initial: a(0), due: b', 'const a = (n) => ({ ...b(n.n), n: a(n).n }); const b = (n) => ({ ...a(n.n), ...b(n) });'],
 ])('accepts %s', async (options, code) => {
-  expect(await check(projectWith(options, code), { strict: true })).toEqual([]);
+  expect(await check(projectWith(options, code))).toEqual([]);
 });
 
-test('refuses only with `strict`, and names the lines as they are written', async () => {
+test('names the lines as they are written', async () => {
   const project = projectWith('due: () => now()');
   const text = /src\/helpers.ts:1 \(through .*src\/rules.ts:7\) uses `Date.now` in `due`.*`context.time`/;
-  await expect(check(project, { strict: true })).rejects.toThrow(text);
   for (const options of [{}, { region: 'utc' }, { pinned: false }])
-    expect(await check(project, options)).toEqual([expect.stringMatching(text)]);
+    await expect(check(project, options)).rejects.toThrow(text);
 });
 
 test('refuses an unpinned clock in `due` without advising `pinned`', async () => {
-  const refusal = await check(projectWith('due: () => now()'), { strict: true, pinned: false }).catch(String);
+  const refusal = await check(projectWith('due: () => now()'), { pinned: false }).catch(String);
   expect(refusal).toContain(inDue);
   expect(refusal).not.toContain('pinned');
 });
 
-test('warns of an id in a migration, but not in the conversion of a command', async () => {
+test('refuses an id in a migration, but not in the conversion of a command', async () => {
   const project = projectWith('');
   project.write({
     'from.ts': `export const migrateCommand = () => ({ id: Date.now() });
       export const migrate = (list) => list.map(() => ({ id: Date.now() }));`,
   });
-  expect(await check(project, {}, [project.at('from.ts')])).toEqual([expect.stringContaining('from.ts:2 uses')]);
+  const refusal = await check(project, {}, [project.at('from.ts')]).catch(String);
+  expect(refusal).toContain('from.ts:2 uses');
+  expect(refusal).not.toContain('from.ts:1');
 });

@@ -12,7 +12,7 @@ import { ProjectFolder } from './project-folder.ts';
 
 function outcome(env: Variables, line: string | null, site?: string): string {
   let result = 'passes';
-  const plugins = [releases('a.ts', { strict: true, site })];
+  const plugins = [releases('a.ts', { site })];
   const config = { root: process.cwd(), plugins, logger: { warn: () => void (result = 'warns') } };
   try {
     checkPreview(config, env, () => line?.split(' ') ?? null);
@@ -68,7 +68,7 @@ test('the plugin refuses such a build', async () => {
   for (const [name, value] of Object.entries({ ...connected('app'), FLOTILLA_BUILD: 'preview' }))
     vi.stubEnv(name, value);
   onTestFinished(() => void vi.unstubAllEnvs());
-  const plugins = [releases('a.ts', { strict: true })];
+  const plugins = [releases('a.ts')];
   await expect(build({ root, plugins, configFile: false, logLevel: 'silent' })).rejects.toThrow('as the live site');
 });
 

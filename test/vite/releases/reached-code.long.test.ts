@@ -116,12 +116,9 @@ describe('a migration that imports unused code of a release', () => {
   });
 });
 
-describe('a strict release', () => {
+describe('a new release', () => {
   const verdictOf = (project: FrozenProject, isPinned: boolean, drafts: string[] = []): Promise<string> =>
-    checkUnpinnedInput(project.working(), drafts, { strict: true, pinned: isPinned, region: 'group' }).then(
-      () => 'accepted',
-      String,
-    );
+    checkUnpinnedInput(project.working(), drafts, { pinned: isPinned, region: 'group' }).then(() => 'accepted', String);
 
   test.each([
     ['() => Date.now()', 'Remove `pinned: false`', 'accepted'],

@@ -18,7 +18,7 @@ function projectWith(head: string, body: string, time = ''): FrozenProject {
 }
 
 const check = (project: FrozenProject, options = {}, drafts: string[] = []): Promise<string[]> =>
-  checkUnpinnedInput(project.working(), drafts, { strict: true, pinned: true, region: 'utc', ...options });
+  checkUnpinnedInput(project.working(), drafts, { pinned: true, region: 'utc', ...options });
 
 describe('an imported `Temporal.Now`', () => {
   const named = "import { Temporal } from 'temporal-polyfill';";
@@ -78,9 +78,8 @@ describe('an imported `Temporal.Now`', () => {
     await expect(check(project, {}, [project.at('src/time.ts')])).rejects.toThrow('uses `Temporal.Now`, which');
   });
 
-  test('is accepted without `strict`, and in the build of an existing release', async () => {
+  test('is accepted in the build of an existing release', async () => {
     const project = projectWith(named, 'return Temporal.Now.instant();');
-    expect(await check(project, { strict: false })).toEqual([]);
     expect(await project.freeze()).toBe(await project.check());
   });
 });
@@ -90,8 +89,8 @@ describe('the remedy for `@internationalized/date`', () => {
     export const parse = (text) => parseDate(text), most = 3;`;
   const head = "import { most, parse } from './time.ts';";
 
-  test.each([true, false])('is a warning, with `strict: %s`', async (strict) => {
-    const warnings = await check(projectWith(head, 'return parse(it);', time), { strict });
+  test('is a warning', async () => {
+    const warnings = await check(projectWith(head, 'return parse(it);', time));
     expect(warnings).toEqual([expect.stringMatching(/^Warning: .*@internationalized\/date.*setLocalTimeZone/)]);
   });
 
@@ -104,7 +103,7 @@ describe('the remedy for `@internationalized/date`', () => {
 test.each(['luxon', '@internationalized/date'])("%s is refused in rules that have the group's region", async (name) => {
   const time = `import { read } from '${name}'; export const parse = (text) => read(text), most = 3;`;
   const using = (body: string) => projectWith("import { most, parse } from './time.ts';", body, time);
-  const options = { strict: false, region: 'group' };
+  const options = { region: 'group' };
   await expect(check(using('return parse(it);'), options)).rejects.toThrow(new RegExp(`use ${name}, .*utc: false`));
   expect(await check(using('return parse(it);'), { region: 'own' })).toEqual([]);
   expect(await check(using('return most;'), options)).toEqual([]);

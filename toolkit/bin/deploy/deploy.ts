@@ -5,10 +5,10 @@ import { writeLines } from '../../../signaling-server/operations/output.ts';
 import type { Variables } from '../../../src/vite/releases/build-kind.ts';
 import { notChecked } from '../../../src/vite/releases/live-site.ts';
 import { Refusal } from '../../../src/vite/releases/refusal.ts';
-import { strictSettingsIn } from '../../../src/vite/releases/settings.ts';
+import { settingsIn } from '../../../src/vite/releases/settings.ts';
 import { withoutCompilerOutput } from './compiler-output.ts';
 import { buildSteps, installed, type Step, typeCheckSteps } from './project-steps.ts';
-import { StrictDeployment } from './strict-deployment.ts';
+import { GuardedDeployment } from './guarded-deployment.ts';
 import { refuseSwallowedOptions } from './swallowed-options.ts';
 import { chooseWrangler } from './wrangler-version.ts';
 
@@ -37,15 +37,15 @@ async function hasReleases(): Promise<boolean> {
   }
 }
 
-/** Returns null if no machine has the option `strict`. */
-async function strictDeployment(args: readonly string[], env: Variables): Promise<StrictDeployment | null> {
+/** Returns null if the project lacks the plugin `releases`. */
+async function guardedDeployment(args: readonly string[], env: Variables): Promise<GuardedDeployment | null> {
   const { ViteProject } = await import('../release/vite-project.ts');
   // If the project does not load, the step `flotilla release` fails and says why.
   const project = await ViteProject.open(undefined).catch(() => null);
   await project?.close();
-  if (project !== null && strictSettingsIn(project.config).length > 0)
-    return new StrictDeployment(project.config, args, env);
-  const reason = project === null ? 'the project did not load' : 'the plugin `releases` lacks `strict: true`';
+  if (project !== null && settingsIn(project.config).length > 0)
+    return new GuardedDeployment(project.config, args, env);
+  const reason = project === null ? 'the project did not load' : 'the project lacks the plugin `releases`';
   writeLines(process.stdout, `${notChecked}, because ${reason}.`);
   return null;
 }
@@ -84,15 +84,15 @@ async function runSteps(args: readonly string[], env: Variables): Promise<number
   if (isDryRun) return dryRun(publishing, env);
 
   // A release is permanent, so neither a stale checkout nor code that does not compile must become one.
-  const strict = await strictDeployment(args, env);
-  await strict?.check();
+  const guard = await guardedDeployment(args, env);
+  await guard?.check();
   const compiled = withoutCompilerOutput(() => run(typeCheckSteps(), env));
   if (compiled !== 0) return compiled;
-  const released = run([release()], strict?.isUnattended ? { ...env, CI: 'true' } : env);
+  const released = run([release()], guard?.isUnattended ? { ...env, CI: 'true' } : env);
   if (released !== 0) return released;
 
   const publish = (variables?: Variables): number => run(publishing, { ...env, ...variables });
-  const published = strict === null ? publish() : strict.publish(publish);
+  const published = guard === null ? publish() : guard.publish(publish);
   if (published !== 0) return published;
   return run([release('--check')], env); // repeats the reminder to commit, below Wrangler's output
 }

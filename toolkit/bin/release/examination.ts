@@ -75,7 +75,7 @@ export const uncheckedTypes = (reason: string): string =>
 export async function examine(examination: Examination): Promise<string[]> {
   const { project, working, frozen, parents, drafts, wantsDrafts, isDryRun } = examination;
   const evaluated = await evaluate(project, working, frozen, parents);
-  const options = { strict: working.isStrict, ...sealedOptions(evaluated.machine.definedBy ?? {}) };
+  const options = sealedOptions(evaluated.machine.definedBy ?? {});
   const warnings = await checkUnpinnedInput(working, drafts.values(), options);
   const types = await checkTypes(working.folder, frozen, parents);
   const findings = 'steps' in types ? types.steps : [];

@@ -12,7 +12,7 @@ import {
   readHistory,
 } from '../../../src/vite/releases/history.ts';
 import type { ModuleGraph } from '../../../src/vite/releases/module-graph.ts';
-import { reasonOf, Refusal, releaseCommand, shown } from '../../../src/vite/releases/refusal.ts';
+import { Refusal, releaseCommand, shown } from '../../../src/vite/releases/refusal.ts';
 import type { Release, ReleaseCode, ReleaseRecord } from '../../../src/vite/releases/release.ts';
 import { hasRules, type WorkingRules } from '../../../src/vite/releases/working-rules.ts';
 import { type ChangedTypes, changedTypes } from './changed-types.ts';
@@ -100,20 +100,13 @@ export class Releaser {
     return true;
   }
 
-  /** Only warns without `strict`, because such a project may have built with other types for a long time. */
   async #checkTypes(head: Release): Promise<void> {
-    const { file, isStrict } = this.#working;
-    const types = await changedTypes(this.#working, head).catch((error: unknown) => {
-      if (isStrict) throw error;
-      // For example, the checkout is read-only.
-      return { skipped: `the comparison failed (${reasonOf(error)})` };
-    });
-    const paths = this.#pathsIn(types);
+    const paths = this.#pathsIn(await changedTypes(this.#working, head));
     if (paths.length === 0) return;
-    const problem = `The types in ${shown(file)} have changed since the release ${head.id}: ${paths.join(', ')}.`;
-    const advice = `Run ${releaseCommand} on your computer, and commit the result.`;
-    if (isStrict) throw new Refusal(problem, advice);
-    this.#say(`Warning: ${problem}`, advice);
+    throw new Refusal(
+      `The types in ${shown(this.#working.file)} have changed since the release ${head.id}: ${paths.join(', ')}.`,
+      `Run ${releaseCommand} on your computer, and commit the result.`,
+    );
   }
 
   #pathsIn(types: ChangedTypes): readonly string[] {
@@ -125,11 +118,6 @@ export class Releaser {
   /** Returns whether the newest release needs a successor, although it has the code of the working rules. */
   async #isOutdated({ releases }: History, head: Release, rules: ModuleGraph): Promise<boolean> {
     if (this.#gaps(releases, [head], { rules, conversions: new Map() }).size > 0) return true;
-    if (this.#options.isCi && !this.#working.isStrict) {
-      // A dry run must not fail where the real one only warns.
-      await this.#checkTypes(head);
-      return false;
-    }
     return this.#pathsIn(await changedTypes(this.#working, head)).length > 0;
   }
 

@@ -20,7 +20,7 @@ export interface CommandOptions extends Omit<ReleaseOptions, 'isCi'> {
 }
 
 /** A host's build commits nothing, even if it sets `CI=false` to tolerate warnings. */
-const isCi = ({ isStrict }: WorkingRules): boolean => isSet(process.env.CI) || (isStrict && isOnBuildHost(process.env));
+const isCi = (): boolean => isSet(process.env.CI) || isOnBuildHost(process.env);
 
 function remindToCommit(folder: string, say: Say): void {
   const risk = 'Without these files, no later build can open the groups that run them.';
@@ -38,7 +38,7 @@ const noRelease = (folder: string): Refusal =>
   new Refusal(`${shown(folder)} has no release. Run ${releaseCommand} on your computer, and commit the result.`);
 
 async function runFor(project: ViteProject, working: WorkingRules, options: CommandOptions, say: Say): Promise<void> {
-  const releaser = new Releaser(project, working, { ...options, isCi: isCi(working) }, say);
+  const releaser = new Releaser(project, working, { ...options, isCi: isCi() }, say);
   if (options.check) {
     if (!(await releaser.check())) throw noRelease(working.folder);
   } else if (options.adopt) {

@@ -1,4 +1,4 @@
-/** What `flotilla deploy` adds for a project with the option `strict`: it checks the live site, and records its URL. */
+/** What `flotilla deploy` adds for a project with releases: it checks the live site, and records its URL. */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ import { Refusal, shown } from '../../../src/vite/releases/refusal.ts';
 import { recordSite, siteRecordOf } from '../../../src/vite/releases/site-record.ts';
 import { siteIn, targetOf } from './wrangler-target.ts';
 
-export class StrictDeployment {
+export class GuardedDeployment {
   /** Whether the checkout is discarded afterwards, so that nobody would commit a new file. */
   readonly isUnattended: boolean;
   readonly #config: SiteConfig;
