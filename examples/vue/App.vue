@@ -5,7 +5,7 @@ import 'flotilla/sync-status.css';
 import Films from './Films.vue';
 import { films } from './films.ts';
 
-const opened = useOpenGroup(openFromUrl, { machine: films, outbox: true, signaling: 'ws://127.0.0.1:8787' });
+const opened = useOpenGroup(openFromUrl, { machine: films, signaling: 'ws://127.0.0.1:8787' });
 hooksFor(films).provideGroup(opened);
 // Shows what is saved, and upgrades the poll after a deployment.
 const sync = useSyncStatus(opened, {

@@ -61,7 +61,7 @@ export interface ClusterOptions<State, Command, Result, Count extends number = n
   readonly storageState?: boolean;
   /** Your application's machine. It provides the types, and tells the groups of a page apart. */
   readonly machine?: MachineDefinition<State, Command, Result>;
-  /** Whether the built-in page uses an outbox, so that pending commands survive a reload. Default: false. */
+  /** Whether the built-in page passes `outbox: true`, so that its commands survive a reload. Default: false. */
   readonly outbox?: boolean;
   /** The `earlyCommit` with which the built-in page opens its group. By default it passes none. */
   readonly earlyCommit?: boolean;

@@ -17,7 +17,7 @@ const presence = definePresence({
 export const options = {
   machine,
   presence,
-  outbox: true, // changes stay on disk until they are saved, so that they survive a reload
+  outbox: true, // an undo uses `propose`, and must survive a reload like the changes of `submit`
   history: true, // this browser keeps earlier versions, for the History dialog
   snapshots: { newcomersSkipLog: true }, // a new user need not replay old commands
   ...network,

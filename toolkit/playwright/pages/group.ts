@@ -14,7 +14,7 @@ const autopilot = given.get('autopilot');
 const options = {
   machine: registers,
   iceServers: [],
-  outbox: given.has('outbox'),
+  outbox: given.has('outbox') || undefined,
   ...(given.has('earlyCommit') && { earlyCommit: given.get('earlyCommit') === 'true' }),
   ...(autopilot !== null && { autopilot: JSON.parse(autopilot) as Partial<VoterPolicy> }),
   settings: { snapshots: { ...snapshots, entries }, raft: { ...raft, trailingEntries: Math.min(entries, 1000) } },
