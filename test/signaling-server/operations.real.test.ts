@@ -185,6 +185,20 @@ describe('the CLI', () => {
     expect(command.output).toContain('"msg":"closed"');
   });
 
+  test.each([
+    [[], undefined],
+    [['--ice-servers', 'stun:127.0.0.1:9'], [{ urls: 'stun:127.0.0.1:9' }]],
+  ])('with %j, announces %j, and says so if that is nothing', { timeout: 30_000 }, async (flags, iceServers) => {
+    const command = new Command(['--port', '0', '--metrics-port', '0', ...flags]);
+    await command.until(/metrics are at/);
+    expect(command.output.includes('--ice-servers')).toBe(iceServers === undefined);
+    const client = new Client(await command.until(/ws:\S+/));
+    expect((await client.next('welcome')).iceServers).toEqual(iceServers);
+    const end = command.ended;
+    command.kill('SIGTERM');
+    expect(await end).toBe(0);
+  });
+
   // Only Linux routes all of 127.0.0.0/8 to the loopback interface.
   test.runIf(process.platform === 'linux').each([
     [[], '127.0.0.1'],
