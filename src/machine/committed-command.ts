@@ -121,6 +121,9 @@ export function readRejection(value: Uint8Array): Extract<CommandOutcome<never>,
   return { kind: 'rejected', reason: String(read), ...(Array.isArray(read) && { isForbidden: true }) };
 }
 
+/** Returns whether a stored reason is one of Flotilla's own, which quote nothing. */
+export const isFixedReason = (reason: string): boolean => fixedReasons.some(([, text]) => text === reason);
+
 /**
  * Matches the error messages of V8, SpiderMonkey and JavaScriptCore for stack overflow and for running out of memory.
  */

@@ -203,7 +203,8 @@ export class Sessions {
     }
   }
 
-  encode(): Uint8Array {
+  /** @param valueOf returns the bytes to write in place of an outcome's value */
+  encode(valueOf = ({ value }: SessionOutcome): Uint8Array => value): Uint8Array {
     const fields = new ByteWriter();
     fields.integer(this.#expiredUpTo);
     fields.integer(this.#sessions.size);
@@ -214,7 +215,7 @@ export class Sessions {
       for (const outcome of outcomes) {
         fields.integer(outcome.index);
         fields.integer(outcome.isApplied ? 1 : 0);
-        fields.bytes(outcome.value);
+        fields.bytes(valueOf(outcome));
       }
     }
     return fields.copy();
