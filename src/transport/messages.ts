@@ -222,9 +222,25 @@ export interface CopySnapshot extends Route {
   readonly held: Fetch['held'];
 }
 
-/** One chunk of a snapshot, sent in response to `CopySnapshot`. */
+/** Asks a member with the rules for its state, without storing it. See `member/snapshots/state-supply.ts`. */
+export interface StateRequest extends Route {
+  readonly kind: 'StateRequest';
+  /** The state must include the entry at this index. */
+  readonly index: Index;
+  /** A larger snapshot is refused. */
+  readonly maxBytes: number;
+}
+
+/** Reports that a `StateRequest` gets no snapshot. */
+export interface StateRefused extends Route {
+  readonly kind: 'StateRefused';
+}
+
+/** One chunk of a snapshot, sent in response to `CopySnapshot` or `StateRequest`. */
 export interface SnapshotCopy extends Route {
   readonly kind: 'SnapshotCopy';
+  /** Marks a response to `StateRequest`. Added in wire version 1.13. */
+  readonly isUnstored?: true | undefined;
   readonly snapshot: Snapshot;
   readonly offset: number;
   readonly data: Uint8Array;
@@ -349,6 +365,8 @@ export type MemberMessage =
   | MeasuredTime
   | CopySnapshot
   | SnapshotCopy
+  | StateRequest
+  | StateRefused
   | StateDigest
   | GroupDigest
   | StateOrigin

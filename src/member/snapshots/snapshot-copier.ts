@@ -121,6 +121,11 @@ export class SnapshotCopier {
     return transfer.isResponsive || this.#interrupted?.isResponsive === true || this.#isReceiving(transfer);
   }
 
+  /** Whether a snapshot is being copied, or is held back. */
+  get isBusy(): boolean {
+    return this.#transfer !== null || this.#heldBack !== null;
+  }
+
   get isStoringSupplied(): boolean {
     return this.#transfer?.supplied !== undefined;
   }
@@ -169,7 +174,7 @@ export class SnapshotCopier {
    */
   start(): void {
     const { sources, random } = this.#init;
-    if (this.#transfer !== null || this.#heldBack !== null) return;
+    if (this.isBusy) return;
     const all = sources(this.#timeouts);
     const last = this.#interrupted;
     const keepsSource = last?.isResponsive === true && all.includes(last.source);

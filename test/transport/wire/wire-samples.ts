@@ -84,6 +84,8 @@ export const groupSamples: { readonly [K in GroupMessage['kind']]: Extract<Group
   CommittedSnapshot: { ...installSnapshot, kind: 'CommittedSnapshot' },
   CopySnapshot: { kind: 'CopySnapshot', from, to, after: 7, held },
   SnapshotCopy: { ...snapshotPart, kind: 'SnapshotCopy' },
+  StateRequest: { kind: 'StateRequest', from, to, index: 7, maxBytes: 120_000 },
+  StateRefused: { kind: 'StateRefused', from, to },
   Propose: {
     kind: 'Propose',
     from,
