@@ -76,8 +76,12 @@ export function planOf(
   needed: PlanOptions = {},
 ): Plan {
   const offers = withoutOffers === true ? undefined : drawOffers(seed);
-  if (hours !== null) return { ...drawDay(seed, { hours }), offers };
-  return drawPlan(seed, { members: members ?? undefined, slowLinks, mixedTiming, offers, ...needed });
+  const plan =
+    hours === null
+      ? drawPlan(seed, { members: members ?? undefined, slowLinks, mixedTiming, offers, ...needed })
+      : { ...drawDay(seed, { hours }), offers };
+  // Without offers, a run follows the paper, as the pinned seeds of the mutants do. Otherwise it has a page's defaults.
+  return offers === undefined ? plan : { ...plan, options: { newcomersSkipLog: true, ...plan.options } };
 }
 
 export function resultOf(

@@ -17,22 +17,23 @@ export function beginTransfer(replica: RaftState, to: NodeId, progress: Progress
   const { log, rules } = replica;
   const { recentlyActive } = progress;
   if (!rules.maySendSnapshot({ prevTerm: log.termAt(progress.next - 1), recentlyActive })) return;
-  startTransfer(replica, to, progress);
+  startTransfer(replica, to, progress, replica.snapshot);
 }
 
 /**
- * Starts sending the snapshot to a member without a log, if that is preferable (K16), and returns whether it did. There
- * is one attempt, so a member whose transfer fails receives the log.
+ * Serves a member without a log with a snapshot, if that is preferable (K16). Returns whether the member must get no
+ * append now, because a transfer has begun, or its snapshot is being prepared.
  */
 export function offerSnapshot(replica: RaftState, to: NodeId, progress: Progress): boolean {
-  const isNewcomer = progress.next === 1 && progress.sentSnapshotIndex === 0;
-  if (isNewcomer && progress.recentlyActive && prefersSnapshot(replica)) startTransfer(replica, to, progress);
+  if (progress.next !== 1 || replica.subscribers.has(to)) return false;
+  const { newcomerOffers } = replica;
+  if (newcomerOffers.isPreparing(to)) return true;
+  const offered = newcomerOffers.take(to);
+  // The stored snapshot gets one attempt, because it may be unreadable.
+  const isFirst = progress.sentSnapshotIndex === 0 && progress.recentlyActive;
+  if (offered !== null) startTransfer(replica, to, progress, offered);
+  else if (isFirst && isMostlyMembership(replica)) startTransfer(replica, to, progress, replica.snapshot);
   return progress.transfer !== null;
-}
-
-/** Returns whether a replica without a log is offered the snapshot although no entry is compacted (K16). */
-export function prefersSnapshot(replica: RaftState): boolean {
-  return replica.options.newcomersSkipLog === true ? replica.snapshot !== null : isMostlyMembership(replica);
 }
 
 /**
@@ -40,7 +41,7 @@ export function prefersSnapshot(replica: RaftState): boolean {
  * other entries and the snapshot together. Each repeats the whole configuration. Any other log is worth its
  * download, because it gives a newcomer the history of commands.
  */
-function isMostlyMembership({ log, snapshot, options }: RaftState): boolean {
+export function isMostlyMembership({ log, snapshot, options }: RaftState): boolean {
   if (snapshot === null || options.maxMembershipBytes === undefined) return false;
   let membershipBytes = 0;
   for (let index = log.startIndex + 1; index <= snapshot.index; index++) {
@@ -51,8 +52,7 @@ function isMostlyMembership({ log, snapshot, options }: RaftState): boolean {
   return membershipBytes > Math.max(options.maxMembershipBytes, otherBytes + snapshot.bytes);
 }
 
-function startTransfer(replica: RaftState, to: NodeId, progress: Progress): void {
-  const { snapshot } = replica;
+function startTransfer(replica: RaftState, to: NodeId, progress: Progress, snapshot: Snapshot | null): void {
   if (snapshot === null || replica.subscribers.has(to)) return;
   progress.lastTransfer = newTransfer(replica, progress, snapshot);
   progress.becomeSnapshot(progress.lastTransfer);

@@ -10,12 +10,12 @@ import { memberOptions, type OpeningOptions, outboxLimits } from './opening-opti
 /** Takes from the running member what depends on its machine, its server or the replicated state. */
 export function effectiveOptions(
   given: OpeningOptions<unknown>,
-  { components: { raft, peers }, disks }: Member<unknown, never, unknown>,
+  { components: { raft, peers, newcomerServices }, disks }: Member<unknown, never, unknown>,
 ): EffectiveOptions {
   const { tickMs, snapshots } = { ...defaultMemberOptions, ...memberOptions(given, 'full') };
   const { options, timing } = raft;
   const outbox = outboxLimits(given.outbox);
-  const forNewcomers = options.maxMembershipBytes !== undefined;
+  const newcomersSkipLog = newcomerServices.newcomers !== null;
   return {
     timing: { heartbeatIntervalMs: timing.heartbeatTicks * tickMs, electionTimeoutMs: timing.electionTicks * tickMs },
     snapshots: {
@@ -23,8 +23,8 @@ export function effectiveOptions(
       intervalMs: snapshots.intervalTicks === undefined ? null : Math.round(snapshots.intervalTicks * tickMs),
       trailingEntries: options.trailingEntries,
       retain: given.snapshots?.retain ?? 2,
-      forNewcomers,
-      newcomersSkipLog: forNewcomers && options.newcomersSkipLog === true,
+      forNewcomers: newcomersSkipLog || options.maxMembershipBytes !== undefined,
+      newcomersSkipLog,
     },
     maxAppendBytes: options.maxMessageBytes,
     autopilot: peers.voterPolicy !== null && { ...peers.voterPolicy },

@@ -70,8 +70,12 @@ export interface MemberOptions {
   readonly keepsHiddenPhones?: boolean | undefined;
   /** Whether newcomers receive a snapshot instead of a log of admissions (K16). @internal */
   readonly snapshotsForNewcomers?: boolean | undefined;
-  /** Whether newcomers receive a snapshot instead of any log (K16). Needs `snapshotsForNewcomers`. @internal */
+  /** Whether newcomers receive a snapshot from after their arrival instead of the log (K16). @internal */
   readonly newcomersSkipLog?: boolean | undefined;
+  /** The size of the largest snapshot that is held in memory for newcomers. Default: `maxLogBytes`. @internal */
+  readonly maxImageBytes?: number | undefined;
+  /** The size of the largest state that a server stores after a quiet spell (K26). Default: it stores none. @internal */
+  readonly maxUploadBytes?: number | undefined;
   /** Whether this member takes no vote (V15). @internal */
   readonly isGuest?: boolean | undefined;
   /** The ticks without use after which the leader of a visible group rests (E25). Default: never. */

@@ -7,12 +7,11 @@ interface History {
   readonly command?: string;
   /** The bytes that the snapshot has in addition to its empty state. */
   readonly padding?: number;
-  readonly newcomersSkipLog?: boolean;
 }
 
 /** Creates a group whose leader `a` has a log of 20 admissions and one command, and a snapshot of it. */
-function visited({ limit = 100, command = 'x', padding = 0, newcomersSkipLog = false }: History = {}): Cluster {
-  const cluster = ledBy('a', { members: ['a'], options: { maxMembershipBytes: limit, newcomersSkipLog } });
+function visited({ limit = 100, command = 'x', padding = 0 }: History = {}): Cluster {
+  const cluster = ledBy('a', { members: ['a'], options: { maxMembershipBytes: limit } });
   for (let i = 0; i < 20; i++) {
     cluster.change('a', `learner visitor${i}`);
     cluster.settle();
@@ -47,19 +46,16 @@ describe.each(['member', 'subscriber'])('K16 a new %s', (kind) => {
     ['the admissions are within the limit', { limit: 10_000 }],
     ['commands outweigh the admissions', { command: 'x'.repeat(10_000) }],
     ['the snapshot outweighs the admissions', { padding: 10_000 }],
-  ])('gets the log if %s, unless newcomers skip it', (_, history) => {
+  ])('gets the log if %s', (_, history) => {
     expect(download(visited(history))).toBe('log');
-    expect(download(visited({ ...history, newcomersSkipLog: true }))).toBe('snapshot');
   });
 
-  const policies: History[] = [{}, { newcomersSkipLog: true }];
-
-  test.each(policies)('gets the log if it has a part of it, with %j', (history) => {
-    expect(download(visited(history), 2)).toBe('log');
+  test('gets the log if it has a part of it', () => {
+    expect(download(visited(), 2)).toBe('log');
   });
 
-  test.each(policies)('gets the log after a transfer has failed, with %j', (history) => {
-    const cluster = visited(history);
+  test('gets the log after a transfer has failed', () => {
+    const cluster = visited();
     cluster.member('a').disk.read = () => undefined;
     expect(download(cluster)).toBe('log');
   });

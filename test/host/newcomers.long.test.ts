@@ -15,7 +15,7 @@ type Counter = Group<number, string, number>;
 const timeout = 120_000;
 const counter = { name: 'counter', initial: 0, apply: (n: number, _: string) => ({ state: n + 1, result: n + 1 }) };
 
-const forNewcomers = { snapshots: { forNewcomers: true } };
+const forNewcomers = { snapshots: { newcomersSkipLog: false, forNewcomers: true } };
 
 interface Visits {
   readonly command?: string;
@@ -66,10 +66,10 @@ const { snapshotsForNewcomers } = memberOptions(forNewcomers, 'full', true);
 
 test.each<[string, number, Visits]>(
   someOf([
-    ['the default options', 70, { given: {} }],
+    ['newcomersSkipLog: false alone', 70, { given: { snapshots: { newcomersSkipLog: false } } }],
     ['few visitors', 40, {}],
     ['a log of mostly commands', 70, { command: 'x'.repeat(2000) }],
-    ['the setting for a server', 70, { given: { settings: { snapshotsForNewcomers } } }],
+    ['the setting for a server', 70, { given: { settings: { snapshotsForNewcomers, newcomersSkipLog: false } } }],
   ]),
 )('K16 with %s, a newcomer gets every command', { timeout }, async (_, visitors, visits) => {
   const { browsers, founder, enter } = await visited(visitors, visits);

@@ -21,13 +21,12 @@ const changes = ['add', 'promote', 'demote', 'remove'] as const;
 const failures = ['loss', 'duplicate', 'isolate-leader', 'crash-in-write', 'half-snapshot', 'leave'] as const;
 
 function planOf(seed: number): Plan {
-  const raft = { ...options.raft, newcomersSkipLog: seed % 4 >= 2 };
   const plan = drawPlan(seed, {
     members: 3,
     clients: 1,
     chaosMs: 30_000,
     faults: failures,
-    options: { ...options, raft },
+    options: { ...options, newcomersSkipLog: seed % 4 >= 2 },
   });
   const visits = changes.flatMap(
     (kind, i) => drawPlan(changes.length * seed + i, { chaosMs: plan.chaosMs, faults: [kind] }).faults,

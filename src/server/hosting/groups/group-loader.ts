@@ -27,6 +27,10 @@ export type GroupInvite = Pick<DecodedInvite, 'access' | 'key'>;
 /** The longest retry delay after a full disk, which may have free space again soon. */
 const quickRetryMs = 5000;
 
+/** The largest state that is uploaded after a quiet spell (K26), and its largest share of `maxGroupBytes`. */
+const maxUploadBytes = 120_000;
+const uploadShare = 1 / 8;
+
 /** The largest share of `maxGroupBytes` that compaction retains of the log. */
 const tailShare = 1 / 16;
 
@@ -135,6 +139,8 @@ export class GroupLoader {
       ...withoutHistory.settings,
       snapshots,
       serverTime,
+      maxImageBytes: Math.min(defaultMemberOptions.maxLogBytes, 2 * maxGroupBytes),
+      maxUploadBytes: Math.min(maxUploadBytes, Math.floor(uploadShare * maxGroupBytes)),
       // This replaces the member's Raft options as a whole, and the core's own defaults are faster.
       raft: { ...defaultMemberOptions.raft, trailingBytes, ...raft },
     };

@@ -48,7 +48,8 @@ function estimate(slot: GroupSlot, hosted: HostedGroup): Loaded {
   const { raft, machine } = hosted.group.control.replica().member.components;
   const { size, outcomeBytes } = machine.sessionUsage;
   const logBytes = hosted.size.logBytes + costs.entry * (raft.lastIndex - raft.startIndex);
-  const tailBytes = hosted.size.tailBytes + costs.entry * ((raft.snapshot?.index ?? 0) - raft.startIndex);
+  const tailEntries = Math.min(raft.options.trailingEntries, (raft.snapshot?.index ?? 0) - raft.startIndex);
+  const tailBytes = hosted.size.tailBytes + costs.entry * tailEntries;
   const linkBytes = costs.link * hosted.linkCount;
   const bytes = costs.group + linkBytes + logBytes + costs.session * size + outcomeBytes;
   return { slot, hosted, bytes, logBytes: logBytes - tailBytes };

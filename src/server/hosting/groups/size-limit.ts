@@ -160,8 +160,8 @@ export class SizeLimit implements GroupFeature {
       if (entry === undefined) continue;
       const bytes = entryBytes(entry);
       counted.all += bytes;
-      if (entry.index <= covered) counted.tail += bytes;
-      else if (entry.kind === 'command') counted.growth += bytes;
+      if (entry.index > covered) counted.growth += entry.kind === 'command' ? bytes : 0;
+      else if (entry.index > covered - raft.options.trailingEntries) counted.tail += bytes;
     }
     return counted;
   }
@@ -171,9 +171,9 @@ export class SizeLimit implements GroupFeature {
     return this.#log.all;
   }
 
-  /** The part of `logBytes` that the last compaction has retained. Another one would retain about as much. */
+  /** The part of `logBytes` that a compaction retains. A snapshot from a quiet spell leaves more (K26). */
   get tailBytes(): number {
-    return this.#log.tail;
+    return Math.min(this.#log.tail, this.#member.raft.options.trailingBytes);
   }
 
   /** The exempt bytes of the newest snapshot, as far as they have been measured. */
