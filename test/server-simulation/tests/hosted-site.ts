@@ -1,6 +1,7 @@
 /** A simulated server with the settings of `hostingWorker`, and pages that write to its groups. */
 import assert from 'node:assert/strict';
 import type { Group } from '../../../src/group/group.ts';
+import type { SnapshotPolicy } from '../../../src/host/snapshots-option.ts';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
 import { decodeInvite, signalingOf } from '../../../src/identity/invite.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
@@ -27,6 +28,7 @@ export interface SiteInit {
     Partial<Pick<ServerSettings, 'maxMemoryBytes' | 'closeAfterMs' | 'compaction' | 'sharesSizeLimit'>>;
   readonly hasAccessControl?: boolean;
   readonly compression?: boolean;
+  readonly snapshots?: SnapshotPolicy;
 }
 
 const definition = {
@@ -71,16 +73,16 @@ export class HostedSite {
   readonly server: SimServer;
   readonly #network: Network;
   readonly #machine: MachineDefinition<State, Command, string>;
-  readonly #options: { readonly compression: boolean };
+  readonly #options: { readonly compression: boolean; readonly snapshots: SnapshotPolicy };
 
-  constructor(scheduler: Scheduler, { settings, hasAccessControl, compression = false }: SiteInit) {
+  constructor(scheduler: Scheduler, { settings, hasAccessControl, compression = false, snapshots = {} }: SiteInit) {
     const usual = { closeAfterMs: 10_000, forgetAfterMs: null, backupEveryMs: dayMs, backupsKept: 1, keepsVote: true };
     const plan = { ...usual, compaction: { entries: 1000, trailingEntries: 100 }, ...settings };
     this.scheduler = scheduler;
     this.#network = new Network(scheduler, new Dice(1, 1));
     this.server = new SimServer(this.#network, plan, new Report(() => scheduler.now));
     this.#machine = hasAccessControl ? defineMachine({ ...definition, may: 'editor' }) : defineMachine(definition);
-    this.#options = { compression };
+    this.#options = { compression, snapshots };
   }
 
   get deps(): ServerDeps {

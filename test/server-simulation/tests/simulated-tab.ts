@@ -29,6 +29,11 @@ export class Tab {
     this.#process.later(() => this.#process.exit());
   }
 
+  /** Stops running the tab's code, while its sockets stay open. */
+  freeze(milliseconds: number): void {
+    this.#process.stall(milliseconds);
+  }
+
   crash(): void {
     this.#process.exit();
   }
