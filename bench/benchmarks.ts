@@ -91,6 +91,10 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     about: "CPU time of joining the starter's board with 50 to 5,000 cards, and of offline changes. Baseline: Yjs",
     load: async () => (await import('./board/library.ts')).boardLibrary,
   },
+  'board newcomer': {
+    about: 'CPU time of a newcomer to 5,000 cards after 4,200 edits, with and without a server. Baseline: Yjs',
+    load: async () => (await import('./board/newcomer.ts')).boardNewcomer,
+  },
   'board page': {
     about: "CPU time of the starter's page with 50 to 5,000 cards. Baseline: the smallest board",
     load: async () => (await import('./board/page.ts')).boardPage,

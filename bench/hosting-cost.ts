@@ -18,6 +18,7 @@ const config = {
 
 export const hostingCost: Measure = async (report, { rounds = 1, isSmallest }) => {
   const minuteMs = isSmallest ? 300 : 60_000;
+  const uploadGapMs = 0.55 * minuteMs;
 
   /** Starts a Worker with one list, so that the scenarios can run at the same time. */
   async function startList() {
@@ -56,6 +57,14 @@ export const hostingCost: Measure = async (report, { rounds = 1, isSmallest }) =
     await meter.count('idle-minute', rounds, () => pause(minuteMs));
   }
 
+  /** The page uploads its state 10 s after a command. The counts include the idle traffic of the pause. */
+  async function measureUpload(): Promise<void> {
+    const { meter, group } = await startList();
+    // The first upload has no earlier snapshot to delete, and a store retains two.
+    for (let upload = 0; upload < 2; upload++) await Promise.all([group.propose('item'), pause(uploadGapMs)]);
+    await meter.count('command-and-upload', rounds, () => Promise.all([group.propose('item'), pause(uploadGapMs)]));
+  }
+
   /** These pages have no WebRTC, so the Worker relays the cursor. The counts include the idle traffic of all pages. */
   async function measureCursor(pages: number): Promise<void> {
     const { meter, group } = await startList();
@@ -74,5 +83,5 @@ export const hostingCost: Measure = async (report, { rounds = 1, isSmallest }) =
     });
   }
 
-  await Promise.all([measureVisit(), measureOpenPage(), measureCursor(2), measureCursor(10)]);
+  await Promise.all([measureVisit(), measureOpenPage(), measureUpload(), measureCursor(2), measureCursor(10)]);
 };

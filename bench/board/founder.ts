@@ -4,22 +4,18 @@
  */
 import { createGroup } from '../../src/node/index.ts';
 import { createTransport } from '../../src/transport/custom/index.ts';
-import { additionsOf, memberOptions } from './workload.ts';
+import { fillBoard, memberOptions } from './workload.ts';
 
-const [cards, start] = process.argv.slice(2);
-const batch = 50;
+const [cards, start, edits = 0] = process.argv.slice(2);
 
 const transport = createTransport();
 const group = await createGroup({
   ...memberOptions,
   transport,
-  ...(start === 'snapshot' && { snapshots: { newcomersSkipLog: true } }),
+  ...(start === 'log' && { snapshots: { newcomersSkipLog: false } }),
 });
 
-// A snapshot holds the results that their proposer has not acknowledged yet, which after one burst would be all.
-const additions = additionsOf(Number(cards));
-while (additions.length > 0) await Promise.all(additions.splice(0, batch).map((command) => group.propose(command)));
-await group.snapshot();
+await fillBoard(group, Number(cards), Number(edits));
 
 let channel: ReturnType<typeof transport.addChannel> | undefined;
 process.on('message', (message: Uint8Array | 'connect' | 'disconnect') => {

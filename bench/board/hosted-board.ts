@@ -27,7 +27,7 @@ export async function startHostingWorker(): Promise<string> {
 }
 
 /** Leaves as a closed tab does, so that the server continues alone. */
-async function leave(host: Host): Promise<void> {
+export async function leave(host: Host): Promise<void> {
   host.leave();
   await wait('the server to notice that a page has left', 200);
   host.close();

@@ -7,22 +7,13 @@ import { joinGroup } from '../../src/node/index.ts';
 import { createTransport } from '../../src/transport/custom/index.ts';
 import { cpuMsOf, type Measure, type Report, timed } from '../measure.ts';
 import { step } from '../watchdog.ts';
-import {
-  additionsOf,
-  type BoardGroup,
-  cardOf,
-  countCards,
-  editsOf,
-  loadYjs,
-  memberOptions,
-  planOf,
-} from './workload.ts';
+import { type BoardGroup, cardOf, countCards, editsOf, loadYjs, memberOptions, planOf, yjsBoard } from './workload.ts';
 
 /** The JIT compiler needs several rounds, because a newcomer runs most of its code only once. */
 const warmUpRounds = 3;
 const changesPerRound = 10;
 
-interface Founder {
+export interface Founder {
   readonly child: ChildProcess;
   readonly invite: string;
   readonly cards: number;
@@ -35,20 +26,22 @@ interface Repeats {
   readonly rounds: number;
 }
 
-interface Newcomer {
+export interface Newcomer {
   readonly group: BoardGroup;
   readonly disconnect: () => void;
 }
 
-async function startFounder(cards: number, start: Founder['start']): Promise<Founder> {
+export async function startFounder(cards: number, start: Founder['start'], edits = 0): Promise<Founder> {
   step(`a member to add ${cards} cards`);
-  const child = fork(new URL('founder.ts', import.meta.url), [String(cards), start], { serialization: 'advanced' });
+  const child = fork(new URL('founder.ts', import.meta.url), [String(cards), start, String(edits)], {
+    serialization: 'advanced',
+  });
   const [invite] = (await once(child, 'message')) as [string];
   return { child, invite, cards, start };
 }
 
 /** Joins with a new identity, and resolves when the state has all cards. */
-async function join({ child, invite, cards }: Founder): Promise<Newcomer> {
+export async function join({ child, invite, cards }: Founder): Promise<Newcomer> {
   child.send('connect');
   const transport = createTransport();
   const channel = transport.addChannel({ send: (message) => void child.send(message) });
@@ -64,12 +57,6 @@ async function join({ child, invite, cards }: Founder): Promise<Newcomer> {
     child.send('disconnect');
   };
   return { group, disconnect };
-}
-
-function yjsBoard(cards: number): Y.Doc {
-  const doc = new Y.Doc();
-  for (const { id, text, to } of additionsOf(cards)) doc.getArray(to).push([new Y.Map(Object.entries({ id, text }))]);
-  return doc;
 }
 
 async function measureNewcomer(report: Report, founder: Founder, { warmUps, rounds }: Repeats): Promise<void> {

@@ -76,3 +76,32 @@ export function loadYjs(updates: readonly Uint8Array[], cards: number): void {
   const loaded = ['todo', 'doing', 'done'].reduce((sum, column) => sum + doc.getArray(column).toJSON().length, 0);
   if (loaded !== cards) throw new Error(`Yjs has ${loaded} cards instead of ${cards}`);
 }
+
+/** Returns edits that visit the cards in turn. */
+function scatteredEdits(cards: number, count: number): (Card & Command)[] {
+  return Array.from({ length: count }, (_, i) => {
+    const { id, text } = cardOf(i % cards);
+    return { op: 'edit', id, was: i < cards ? text : `Edit ${i - cards}`, text: `Edit ${i}` };
+  });
+}
+
+/** Adds cards and then edits them. A snapshot holds the outcomes of the last burst, so the bursts are short. */
+export async function fillBoard(group: BoardGroup, cards: number, edits: number): Promise<void> {
+  const commands = [...additionsOf(cards), ...scatteredEdits(cards, edits)];
+  while (commands.length > 0) {
+    await Promise.all(commands.splice(0, 50).map((command) => group.propose(command, { timeoutMs: Infinity })));
+  }
+}
+
+/** Returns a Yjs document with the history of `fillBoard`. */
+export function yjsBoard(cards: number, edits = 0): Y.Doc {
+  const doc = new Y.Doc();
+  const maps = new Map<string, Y.Map<string>>();
+  for (const { id, text, to } of additionsOf(cards)) {
+    const map = new Y.Map<string>(Object.entries({ id, text }));
+    maps.set(id, map);
+    doc.getArray(to).push([map]);
+  }
+  for (const { id, text } of scatteredEdits(cards, edits)) maps.get(id)?.set('text', text);
+  return doc;
+}
