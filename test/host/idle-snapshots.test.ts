@@ -83,7 +83,7 @@ describe.each([false, true])('a group that was idle (signed commands: %s)', (isS
   });
 });
 
-test('K10 a returning member and a new member still catch up from entries', async () => {
+test('K10 a returning member still catches up from entries', async () => {
   const { browsers, group, write, pause, open } = await start(false);
   const second = await open(1);
   await open(2);
@@ -92,10 +92,9 @@ test('K10 a returning member and a new member still catch up from entries', asyn
   await write(group, 1500);
   await pause();
   expect(snapshotsOf(group)).toBe(1);
-  for (const late of [await open(1), await open(3)]) {
-    await browsers.until(() => late.state.count === 1500, 'the state');
-    expect(late.metrics().counters.snapshotsInstalled).toBe(0);
-  }
+  const late = await open(1);
+  await browsers.until(() => late.state.count === 1500, 'the state');
+  expect(late.metrics().counters.snapshotsInstalled).toBe(0);
 });
 
 test('K10 a few commands cause no snapshot, and neither do many small commands on a large state', async () => {

@@ -8,7 +8,7 @@ import { defineMachine } from '../../src/machine/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import { Browsers } from '../features/access-control/browsers.ts';
-import { signalingUrl } from './tabs.ts';
+import { list, signalingUrl, Tabs } from './tabs.ts';
 
 type Counter = Group<number, number, number>;
 type Options = Pick<OpeningOptions<unknown>, 'settings' | 'snapshots'>;
@@ -67,6 +67,26 @@ test('K16 a log-only member receives the log', async () => {
   const { raft } = browsers.memberOf(1).components;
   await browsers.until(() => raft.commit > 20, 'the log to arrive');
   expect(raft.startIndex).toBe(0);
+});
+
+test('K16 a member that replaces its store after a recovery receives the log', async () => {
+  const tabs = new Tabs();
+  const { hosts, groups } = await tabs.gather(3);
+  const [survivor = expect.fail(), { memberId: before } = expect.fail()] = groups;
+  await tabs.outcome(survivor.propose('first'));
+  await tabs.until(() => groups.every(({ state }) => state.length === 1), 'all to have the command');
+  for (const host of hosts.slice(1)) host.close();
+  await tabs.until(() => !survivor.status().quorum.reached, 'the quorum to be lost');
+  await tabs.outcome(survivor.recover({ acceptDataLoss: true }));
+  hosts[0]?.close();
+  await tabs.outcome(tabs.open(0).join(list, survivor.invite));
+  const host = tabs.open(1);
+  const stale = await tabs.opened(host.join(list, survivor.invite));
+  await tabs.until(() => stale.status().stopped?.code === 'RECOVERED', 'the member to learn of the recovery');
+  host.close();
+  const group = await tabs.opened(tabs.open(1).join(list, survivor.invite));
+  await tabs.until(() => group.memberId !== before && group.status().phase === 'running', 'the member to follow');
+  expect((await group.commands({ from: 1 }).next()).value).toMatchObject({ command: 'first' });
 });
 
 test('K16 newcomers who arrive together share one snapshot', async () => {

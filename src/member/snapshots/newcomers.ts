@@ -118,6 +118,8 @@ export class Newcomers implements NewcomerOffers {
     const { id, raft, peers } = this.#init;
     // Servers recover and feed from the log. The other tabs of this host have it anyway, and a commit may need a voter.
     if (peers.isAlwaysOn(peer) || haveSameHost(peer, id) || isVoter(raft.configuration, peer)) return null;
+    // After a recovery, a member needs the results of its pending commands, and a later merge may need its log.
+    if (peers.isReturning(peer)) return null;
     const known = this.#arrivals.get(peer);
     if (known !== undefined) return known;
     // A new leader does not know yet which of its entries are committed.

@@ -34,6 +34,8 @@ export type LinkMessage =
       readonly asksForOffers?: true | undefined;
       /** Whether it asks for them only while no backend has the group open. */
       readonly asksUnlessBackend?: true | undefined;
+      /** Whether the sender replaces a store of this group, and so is no newcomer (K16). */
+      readonly isReturning?: true | undefined;
     } & AdmissionClaim)
   /**
    * Grants admission, so the receiver may now send frames of the group. `point` is the latest incarnation id and commit
