@@ -19,7 +19,6 @@ export const options = {
   presence,
   outbox: true, // an undo uses `propose`, and must survive a reload like the changes of `submit`
   history: true, // this browser keeps earlier versions, for the History dialog
-  snapshots: { newcomersSkipLog: true }, // a new user need not replay old commands
   ...network,
 };
 
