@@ -56,6 +56,10 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     about: 'Latency of a command with an outbox, from two tabs. Baseline: plain IndexedDB',
     load: async () => (await import('./outbox.ts')).outbox,
   },
+  backlog: {
+    about: 'CPU time of one more `submit` with 9,500 changes waiting. Baseline: 100 changes',
+    load: async () => (await import('./backlog.ts')).backlog,
+  },
   seal: {
     about: "Time to apply a sealed command, in the group's time zone and in another. Baseline: an unsealed group",
     load: async () => (await import('./seal.ts')).seal,

@@ -44,8 +44,12 @@ export class Queue<Item> implements Iterable<Item> {
     return this.#items.splice(this.#head + from) as Item[];
   }
 
+  toArray(): Item[] {
+    return this.#items.slice(this.#head) as Item[];
+  }
+
   [Symbol.iterator](): Iterator<Item> {
-    return (this.#items.slice(this.#head) as Item[]).values();
+    return this.toArray().values();
   }
 }
 

@@ -1,9 +1,6 @@
-/**
- * The pending commands with their predictions, as a store for `usePredictions`. A prediction depends only on the
- * committed state, the clock and the commands before it, so a command that is appended predicts only itself.
- */
+/** The pending commands with their predictions, as a store for `usePredictions`. */
+import { PredictionBasis } from '../group/prediction-basis.ts';
 import type { Prediction } from '../group/predictions.ts';
-import type { PendingCommand } from '../group/proposing.ts';
 import type { AnyGroup, Store } from './group-stores.ts';
 
 /** A pending command, with the outcome that it has in the optimistic state. See `usePredictions`. */
@@ -18,46 +15,30 @@ export interface PredictedCommand<Command, Result> {
 
 type PredictedList = readonly PredictedCommand<unknown, unknown>[];
 
-/** A list of predictions, and what it was computed from. */
-interface Computed {
-  readonly basis: readonly unknown[];
-  readonly pending: readonly PendingCommand<unknown, unknown>[];
-  /** The log index of each pending command. A command that has one waits for more disks, and has left the preview. */
-  readonly indexes: readonly (number | null)[];
-  readonly list: PredictedList;
-}
-
-/** Returns what the predictions start from. The applied index also covers changes beside the state, such as roles. */
-function basisOf(group: AnyGroup): readonly unknown[] {
-  const { id, applied, halted } = group.status().member;
-  const serverClock = group.control.replica().member.components.leaderClock.server;
-  return [group.state, id, applied, halted, serverClock];
-}
-
-function update(group: AnyGroup, last: Computed): Computed {
-  const { pending } = group;
-  const basis = basisOf(group);
-  const isSameBasis = basis.every((part, i) => Object.is(part, last.basis[i]));
-  if (isSameBasis && pending === last.pending) return last;
-
-  const indexes = pending.map(({ index }) => index);
-  const hasOnlyGrown = last.list.every(({ id }, i) => id === pending[i]?.id && indexes[i] === last.indexes[i]);
-  const kept = isSameBasis && hasOnlyGrown ? last.list : [];
-  const added = pending
-    .slice(kept.length)
-    .map((entry) => ({ id: entry.id, command: entry.command, prediction: group.predict(entry) }));
-  // A change of `phase` or `isPersisted`, or a commit while nothing is pending, must not cause a render.
-  const isUnchanged = added.length === 0 && kept.length === last.list.length;
-  return { basis, pending, indexes, list: isUnchanged ? last.list : [...kept, ...added] };
+/** Returns a function that returns the current list. It predicts only the commands whose predictions may be new. */
+function predictedList(group: AnyGroup): () => PredictedList {
+  const basis = new PredictionBasis();
+  let list: PredictedList = [];
+  let listedAt = 0;
+  return () => {
+    const revision = basis.revisionOf(group);
+    const kept = revision === listedAt ? list : [];
+    const added = group.pending
+      .slice(kept.length)
+      .map((entry) => ({ id: entry.id, command: entry.command, prediction: group.predict(entry) }));
+    listedAt = revision;
+    // A change of `phase` or `isPersisted`, or a commit while nothing is pending, must not cause a render.
+    if (added.length > 0 || kept.length !== list.length) list = kept.concat(added);
+    return list;
+  };
 }
 
 /** The components of a group share one store, so that each of many rows can select its own prediction. */
 const stores = new WeakMap<AnyGroup, Store<PredictedList>>();
 
 export function predictionStore(group: AnyGroup): Store<PredictedList> {
-  let last: Computed = { basis: [], pending: [], indexes: [], list: [] };
   const store = stores.get(group) ?? {
-    getSnapshot: () => (last = update(group, last)).list,
+    getSnapshot: predictedList(group),
     // The status is replaced after every change of the basis or of `pending`.
     subscribe: (changed) => group.on('status', changed),
   };

@@ -5,6 +5,7 @@
 import { RaftError } from '../errors.ts';
 import type { Proposed } from '../group/proposing.ts';
 import type { ProposalHandle } from '../member/commands/proposal.ts';
+import { changedTail } from '../shared-prefix.ts';
 import type { SyncContext } from './context.ts';
 import type { FailureReview } from './failure-review.ts';
 
@@ -27,6 +28,9 @@ export class CallWatch {
   readonly #review: FailureReview;
   /** By the call's `settled`. */
   readonly #calls = new Map<Promise<unknown>, Call>();
+  /** The tracker's own calls whose commands are on their way to the outbox. */
+  readonly #storing = new Set<Call>();
+  readonly #newIn = changedTail<ProposalHandle>();
 
   constructor(context: SyncContext, review: FailureReview) {
     this.#context = context;
@@ -41,26 +45,33 @@ export class CallWatch {
     const call = this.#calls.get(settled);
     if (call === undefined) return null;
     call.isTaking = isTaking;
+    if (call.proposal.needsOutbox) this.#storing.add(call);
     this.#review.submitted.add(call.proposal);
     return call.stored;
   }
 
   #scan(): void {
     const { proposing, replica } = this.#context.group.control;
-    for (const proposal of replica().member.proposals) {
+    for (const proposal of this.#newIn(replica().member.proposals)) {
       const settled = proposing.settledOf(proposal);
-      if (settled === undefined) continue;
-      const call = this.#calls.get(settled) ?? this.#follow(proposal, settled);
-      if (proposal.outboxState === 'persisted') call.setStored(true);
+      if (settled !== undefined && !this.#calls.has(settled)) this.#follow(proposal, settled);
+    }
+    for (const call of this.#storing) {
+      // The outbox writes its commands in order.
+      if (call.proposal.outboxState === 'persisting') break;
+      if (call.proposal.outboxState === 'not-persisted') continue;
+      this.#storing.delete(call);
+      call.setStored(true);
     }
   }
 
-  #follow(proposal: ProposalHandle, settled: Promise<unknown>): Call {
+  #follow(proposal: ProposalHandle, settled: Promise<unknown>): void {
     let setStored: Call['setStored'] = () => undefined;
     const stored = new Promise<boolean>((resolve) => (setStored = resolve));
     const call: Call = { proposal, stored, setStored, isTaking: false };
     const end: Call['setStored'] = (isStored) => {
       this.#calls.delete(settled);
+      this.#storing.delete(call);
       setStored(isStored);
     };
     this.#calls.set(settled, call);
@@ -68,7 +79,6 @@ export class CallWatch {
       () => end(true),
       (error: unknown) => end(error instanceof RaftError && this.#failed(call, error)),
     );
-    return call;
   }
 
   #failed({ proposal, isTaking }: Call, error: RaftError): boolean | Promise<boolean> {

@@ -1,4 +1,5 @@
 /** Reuses the notices of a long list, because the status is computed again at every keystroke. */
+import { sharedPrefix } from '../shared-prefix.ts';
 import type { SyncNotice } from './types.ts';
 
 /** How many notices of one kind the default view shows at first. A longer list gets a summary. */
@@ -13,6 +14,8 @@ interface Built<Item> {
   readonly revision: unknown;
   /** The first few notices of each kind, with their items. */
   readonly first: readonly (readonly [Item, SyncNotice])[];
+  /** The indexes of the items that have a notice. */
+  readonly indexes: readonly number[];
   readonly notices: readonly SyncNotice[];
 }
 
@@ -39,16 +42,22 @@ export class NoticeCache<Item extends object> {
     const notices: SyncNotice[] = [];
     const first: [Item, SyncNotice][] = [];
     const counts = new Map<string, number>();
-    for (const item of items) {
-      const notice = this.#byItem.get(item) ?? this.#build(item);
-      if (notice === undefined) continue;
+    const indexes: number[] = [];
+    // Of the items that have kept their places, those without a notice are skipped.
+    const unchanged = isValid ? sharedPrefix(last.items, items) : 0;
+    const earlier = last?.indexes.filter((index) => index < unchanged) ?? [];
+    for (const index of earlier.concat(items.slice(unchanged).map((_, i) => unchanged + i))) {
+      const item = items[index];
+      const notice = item && (this.#byItem.get(item) ?? this.#build(item));
+      if (item === undefined || notice === undefined) continue;
+      indexes.push(index);
       this.#byItem.set(item, notice);
       const count = counts.get(notice.kind) ?? 0;
       counts.set(notice.kind, count + 1);
       if (count < shortListLength) first.push([item, notice]);
       notices.push(notice);
     }
-    this.#last = { items, revision, first, notices };
+    this.#last = { items, revision, first, indexes, notices };
     return notices;
   }
 

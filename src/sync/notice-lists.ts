@@ -2,6 +2,7 @@
  * Lists the notices of changes, and adds a summary to each long list, with the actions for all of it. No notice
  * is omitted here, because an application's own view may count them. The default view shows the first few.
  */
+import { PredictionBasis } from '../group/prediction-basis.ts';
 import type { PendingCommand } from '../group/proposing.ts';
 import type { KeptRow } from '../storage/kept-table.ts';
 import { keptNotice, unlikelyNotice } from './change-notices.ts';
@@ -19,6 +20,7 @@ export class NoticeLists {
   readonly #editor: () => Editor;
   readonly #kept: NoticeCache<KeptRow>;
   readonly #unlikely: NoticeCache<PendingCommand<unknown, unknown>>;
+  readonly #basis = new PredictionBasis();
   /** Whether a list has a row that is safe to retry. */
   #canRetry = new WeakMap<readonly KeptRow[], boolean>();
   /** The user for whom `#canRetry` holds. */
@@ -38,7 +40,7 @@ export class NoticeLists {
     if (users.id !== this.#user) this.#canRetry = new WeakMap();
     this.#user = users.id;
     const isBlocked = blockingError(this.#context) !== null;
-    const unlikely = isBlocked ? [] : this.#unlikely.of(group.pending, group.status());
+    const unlikely = isBlocked ? [] : this.#unlikely.of(group.pending, this.#basis.revisionOf(group));
     const summaries = [this.#summary('waiting'), this.#summary('refused', unlikely.length), this.#summary('result')];
     const revision = `${this.#user} ${isBlocked || this.#editor().revision}`;
     return this.#kept.of(this.#list.rows, revision).concat(unlikely, ...summaries);

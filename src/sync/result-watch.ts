@@ -2,6 +2,7 @@
 import { RaftError } from '../errors.ts';
 import type { Prediction } from '../group/predictions.ts';
 import type { PendingCommand, Proposed } from '../group/proposing.ts';
+import { changedTail } from '../shared-prefix.ts';
 import { onPending } from './call-watch.ts';
 import type { SyncContext } from './context.ts';
 import type { KeptList } from './kept-list.ts';
@@ -23,6 +24,8 @@ export function predict({ group }: SyncContext, call: Proposed<unknown> | Entry)
 export function watchResults(context: SyncContext, list: KeptList): () => void {
   const { group } = context;
   const followed = new WeakSet<Promise<unknown>>();
+  const newlyRestored = changedTail<Entry>();
+  const newlyPending = changedTail<Entry>();
 
   async function report({ command, index }: Entry, result: unknown, predicted: unknown): Promise<void> {
     const text = context.guarded(() => context.options.onResult?.(result, command, predicted));
@@ -45,8 +48,8 @@ export function watchResults(context: SyncContext, list: KeptList): () => void {
 
   function scan(): void {
     if (context.options.onResult === undefined) return;
-    group.restored.forEach(follow);
-    group.pending.forEach(follow);
+    newlyRestored(group.restored).forEach(follow);
+    newlyPending(group.pending).forEach(follow);
   }
 
   onPending(context, scan);

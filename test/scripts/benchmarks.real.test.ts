@@ -38,6 +38,7 @@ const expected: Readonly<Record<string, readonly string[]>> = {
   ],
   storage: ['storage.flush.{1,16,256}.{p50,p99}{,.sqlite}/floor', 'storage.load.100{,.sqlite}/floor'],
   outbox: ['outbox.{first-tab,other-tab}.{strict,relaxed}/floor'],
+  backlog: ['backlog.submit/floor'],
   startup: ['startup.{plain,signed}/floor'],
   'first-load hosted': [`first-load.hosted.${visits}/floor`, 'first-load.hosted.{newcomer,deployed}.size/floor'],
   'first-load p2p': [`first-load.p2p.${visits}/floor`, 'first-load.p2p.{newcomer,deployed}.size/floor'],

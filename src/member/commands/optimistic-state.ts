@@ -9,6 +9,7 @@ import type { Author } from '../../machine/author.ts';
 import type { CommandOutcome } from '../../machine/machine.ts';
 import { notPreviewed, type OptimisticPreview, type PreviewedCommand } from '../../machine/optimistic-preview.ts';
 import type { Seal } from '../../machine/seal.ts';
+import { sharedPrefix } from '../../shared-prefix.ts';
 import type { LeaderClock, ServerClock } from '../time/leader-clock.ts';
 import type { ProposalHandle } from './proposal.ts';
 import type { SealRequests } from './seal-requests.ts';
@@ -43,6 +44,9 @@ interface PreviewedState<State> {
 interface TriedProposal extends PreviewedCommand {
   readonly proposal: ProposalHandle;
 }
+
+/** A command that waits for more disks is in the state already. */
+const isPreviewed = ({ held }: ProposalHandle): boolean => held === undefined;
 
 export class OptimisticState<State> {
   readonly #init: OptimisticStateInit<State>;
@@ -81,11 +85,10 @@ export class OptimisticState<State> {
     const { list } = this.#init.proposals;
     const { index } = this.#init.position();
     if (this.#askedAt.get(list) !== index) {
-      for (const tried of [...(this.#update()?.tried ?? [])].reverse()) {
-        // A preview only grows at its end, so the earlier commands are known too.
-        if (this.#lookup.get(tried.proposal) === tried) break;
-        this.#lookup.set(tried.proposal, tried);
-      }
+      const all = this.#update()?.tried ?? [];
+      // A preview only grows at its end, so the commands before a known one are known too.
+      const known = all.findLastIndex((tried) => this.#lookup.get(tried.proposal) === tried);
+      for (const tried of all.slice(known + 1)) this.#lookup.set(tried.proposal, tried);
       this.#askedAt.set(list, index);
     }
     return this.#lookup.get(proposal)?.outcome ?? null;
@@ -112,22 +115,30 @@ export class OptimisticState<State> {
     const { index, term } = position();
     // Every optimistic hook reads the state on every render, so an unchanged one must cost nothing.
     if (proposals.list === this.#previewedList && index === (this.#previewed?.index ?? index)) return this.#previewed;
+    const before = this.#previewedList;
     this.#previewedList = null;
-    const list = proposals.list.filter(({ held }) => held === undefined);
-    this.#previewed = list.length === 0 ? null : this.#extended(list, index, term);
+    const previewed = this.#previewed?.preview.seal === this.#init.seal.expected.seal ? this.#previewed : null;
+    if (previewed?.index === index && before !== null && sharedPrefix(before, proposals.list) === before.length) {
+      this.#append(previewed, proposals.list.slice(before.length).filter(isPreviewed), term);
+    } else {
+      const list = proposals.list.filter(isPreviewed);
+      this.#previewed = list.length === 0 ? null : (this.#continued(previewed, index, list) ?? this.#fresh(index));
+      if (this.#previewed !== null) this.#append(this.#previewed, list.slice(this.#previewed.tried.length), term);
+    }
     this.#previewedList = proposals.list;
     return this.#previewed;
   }
 
-  /** Returns a preview of all of `list`. Applies only the commands that the previous preview lacks, if it is valid. */
-  #extended(list: readonly ProposalHandle[], index: Index, term: Term): PreviewedState<State> {
-    const { machine, leaderClock, id: proposer } = this.#init;
+  #fresh(index: Index): PreviewedState<State> {
+    return { index, preview: this.#init.machine.preview(this.#init.seal.expected.seal), tried: [] };
+  }
+
+  /** Applies further commands to a preview. */
+  #append({ index, preview, tried }: PreviewedState<State>, added: readonly ProposalHandle[], term: Term): void {
+    const { leaderClock, id: proposer } = this.#init;
     const { author } = this;
-    const { seal, entries } = this.#init.seal.expected;
-    const continued = this.#previewed?.preview.seal === seal ? this.#continued(index, list) : null;
-    this.#previewed = continued ?? { index, preview: machine.preview(seal), tried: [] };
-    const { preview, tried } = this.#previewed;
-    for (const proposal of list.slice(tried.length)) {
+    const { entries } = this.#init.seal.expected;
+    for (const proposal of added) {
       const { time, wallTime } = leaderClock.timesOf(proposal);
       const context = { index: index + entries + 1 + tried.length, term, time, wallTime, proposer };
       const isDoubtful = this.#server?.isDoubtful;
@@ -135,7 +146,6 @@ export class OptimisticState<State> {
         author === null ? notPreviewed : preview.apply(proposal.payload, { ...context, author }, isDoubtful);
       tried.push({ proposal, outcome, isCertain });
     }
-    return this.#previewed;
   }
 
   /**
@@ -143,8 +153,11 @@ export class OptimisticState<State> {
    * is valid if every entry applied since is a previewed command at its predicted index, and the remaining previewed
    * commands are still first in `list`.
    */
-  #continued(index: Index, list: readonly ProposalHandle[]): PreviewedState<State> | null {
-    const previewed = this.#previewed;
+  #continued(
+    previewed: PreviewedState<State> | null,
+    index: Index,
+    list: readonly ProposalHandle[],
+  ): PreviewedState<State> | null {
     if (previewed === null) return null;
     const committed = previewed.tried.slice(0, index - previewed.index);
     const isAsTried =

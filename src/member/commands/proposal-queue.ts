@@ -2,7 +2,7 @@
  * The pending proposals, in the order in which they are sent to the leader: first those with consecutive sequence
  * numbers in the session, then those without a number. All sequence numbers before the first proposal are settled.
  */
-import type { SessionId } from '../../machine/log-command.ts';
+import { isCommand, type SessionId } from '../../machine/log-command.ts';
 import { Queue } from '../../queue.ts';
 import type { Maker } from '../../storage/storage.ts';
 import type { Proposal, ProposalHandle, RestoredProposal } from './proposal.ts';
@@ -49,6 +49,7 @@ export class ProposalQueue<Result> {
   isProbeDue = false;
   #bytes = 0;
   #expiring = 0;
+  #operations = 0;
   /** Incremented whenever `list` or a proposal in it changes. */
   changes = 0;
   #list: readonly RestoredProposal<Result>[] = [];
@@ -71,6 +72,11 @@ export class ProposalQueue<Result> {
     return this.#expiring > 0;
   }
 
+  /** Whether any proposal is an operation of the library, and not a command of the application. */
+  get hasOperations(): boolean {
+    return this.#operations > 0;
+  }
+
   /** The highest sequence number that has an outcome. */
   get settledTo(): number {
     return this.#settledTo;
@@ -90,13 +96,14 @@ export class ProposalQueue<Result> {
 
   /** The proposals that have no outcome yet, in order. */
   get unsettled(): readonly Proposal<Result>[] {
-    return [...this.#assigned, ...this.#unassigned];
+    return this.#assigned.toArray().concat(this.#unassigned);
   }
 
   /** All pending proposals, in order. Returns the same array until the queue changes. */
   get list(): readonly RestoredProposal<Result>[] {
     if (this.#listedAt !== this.changes) {
-      this.#list = [...this.held, ...this.#assigned, ...this.#unassigned];
+      // `concat` copies a long list as a block, which spreading does not.
+      this.#list = this.held.toArray().concat(this.#assigned.toArray(), this.#unassigned);
       this.#listedAt = this.changes;
     }
     return this.#list;
@@ -110,6 +117,7 @@ export class ProposalQueue<Result> {
     this.#unassigned.push(proposal);
     this.#bytes += proposal.payload.length;
     if (proposal.expiry !== null) this.#expiring++;
+    if (!isCommand(proposal.payload)) this.#operations++;
     this.changes++;
   }
 
@@ -235,6 +243,7 @@ export class ProposalQueue<Result> {
     if (proposal === undefined) return undefined;
     this.#bytes -= proposal.payload.length;
     if (proposal.expiry !== null) this.#expiring--;
+    if (!isCommand(proposal.payload)) this.#operations--;
     this.changes++;
     return proposal;
   }
@@ -246,6 +255,7 @@ export class ProposalQueue<Result> {
     this.#settledTo = 0;
     this.#bytes = 0;
     this.#expiring = 0;
+    this.#operations = 0;
     this.changes++;
     return all;
   }

@@ -2,6 +2,8 @@
 import { RaftError } from '../../errors.ts';
 import type { OwnerFacts, People } from '../../group/personal-links.ts';
 import { differenceOf } from '../../machine/plain-difference.ts';
+import type { ProposalHandle } from '../../member/commands/proposal.ts';
+import { changedTail } from '../../shared-prefix.ts';
 import { onPending } from '../call-watch.ts';
 import type { Part, SyncContext } from '../context.ts';
 import { blockingError } from '../kept-rows.ts';
@@ -26,6 +28,7 @@ export class PeopleNotices implements Part {
   readonly #invites: InviteNotices;
   readonly #saving: LinkSaving;
   readonly #browsers: OtherBrowsers;
+  readonly #newIn = changedTail<ProposalHandle>();
   readonly #awaited = new WeakSet<Promise<unknown>>();
   #isPanelShown = false;
   #hasHeldSomething = false;
@@ -61,7 +64,7 @@ export class PeopleNotices implements Part {
     const context = this.#context;
     if (context.options.offerLinks !== true || this.#reminders.read().hasContributed === true) return;
     const { proposing, replica } = context.group.control;
-    for (const proposal of replica().member.proposals) {
+    for (const proposal of this.#newIn(replica().member.proposals)) {
       // Reading `settled` of a pending command would mark its failure as observed by the application.
       const settled = proposing.settledOf(proposal);
       if (settled === undefined || this.#awaited.has(settled)) continue;
