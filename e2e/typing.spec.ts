@@ -18,14 +18,13 @@ const nameOf = (page: Page): Locator => page.getByLabel('Your name');
 /** Takes a poll's options from the query, and logs each render of its status line. */
 function instrumented(folder: string): Plugin {
   const query = 'new URLSearchParams(location.search)';
-  const options = `${query}.get('signaling'), iceServers: [], outbox: ${query}.has('guarded')`;
+  const options = `${query}.get('signaling'), iceServers: [], outbox: ${query}.has('guarded') || undefined`;
   return {
     name: 'instrumented-example',
     enforce: 'pre',
     transform(code, id) {
       if (!id.includes(`/${folder}/`) || id.includes('?')) return null;
       return code
-        .replace('outbox: true, ', '')
         .replace("'ws://127.0.0.1:8787'", options)
         .replaceAll('defineMachine({', `$& ...(${query}.has('guarded') && { may: 'editor' }),`)
         .replace(".join(', ')", ".join(console.debug('status rendered') ?? ', ')");

@@ -477,6 +477,8 @@ describe('an outbox that is turned off later', () => {
     expect(await world.value(unkept)).toBe(3);
     expect(again.state).toEqual(['x', 'y', 'new']);
     expect(await world.value(propose(again, 'newer'))).toBe(4);
+    // Settled commands leave the outbox at the next tick.
+    world.clock.pass(1000);
     expect(reload(world, name).restored).toEqual([]);
   });
 

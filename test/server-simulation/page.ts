@@ -133,7 +133,7 @@ export class Page {
     const options = {
       machine: machineOf(plan, this.build, this.#stage.report, this.browser.databases),
       server: this.#stage.server.addressOf(plan.serverName),
-      outbox: plan.hasOutbox,
+      outbox: plan.hasOutbox || undefined,
       minDurableCopies: plan.minDurableCopies,
       compression: plan.compression,
       timing: this.browser.timing,
@@ -413,8 +413,12 @@ export class Page {
       const write = site.ledger.propose(this.browser.name, scheduler.now);
       report.tell(`${this.name} proposes write ${write.id} to ${site.name}`);
       try {
-        const proposed = group.propose(proposalOf(site.plan, this.build.version, write.id, file, this.#account));
-        if (site.plan.hasOutbox) this.#expectDelivery(write, group);
+        const propose = () => group.propose(proposalOf(site.plan, this.build.version, write.id, file, this.#account));
+        // Every other write asks for the outbox, as `submit` does.
+        const isSubmitted = write.id % 2 === 0;
+        const { proposals } = group.control.replica().member.components;
+        const proposed = isSubmitted ? proposals.storing(propose) : propose();
+        if (site.plan.hasOutbox || isSubmitted) this.#expectDelivery(write, group);
         await proposed.catch(() => proposed.settled);
         const servers = server.groups.map(({ control }) => control.replica().member);
         earlyCommits.noteResult(group.control.replica().member, proposed.index, servers);

@@ -13,6 +13,7 @@ export interface GroupPlan {
   readonly accessControlFrom: 1 | 2 | null;
   /** Whether pages open it by its namespace. */
   readonly isRoom: boolean;
+  /** Whether pages pass `outbox: true`. Otherwise they pass nothing. */
   readonly hasOutbox: boolean;
   /** Whether version 2 defines `migrateCommand` and `revertCommand`. */
   readonly migratesCommands: boolean;
@@ -126,7 +127,7 @@ export function drawPlan(dice: Dice): Plan {
       serverName: '',
       accessControlFrom: dice.pick([null, null, 1, 1, 1, 2]),
       isRoom: dice.chance(0.4),
-      hasOutbox: dice.chance(0.5),
+      hasOutbox: dice.chance(0.4),
       migratesCommands: dice.chance(0.5),
       snapshotEntries: dice.pick([10_000, 10_000, 40, 12]),
       hasFeed: false,

@@ -24,7 +24,7 @@ export interface ClubPageInit {
   readonly options: {
     readonly server?: string;
     readonly signaling?: string;
-    readonly outbox: boolean;
+    readonly outbox: true | undefined;
     readonly earlyCommit: boolean | undefined;
   };
 }

@@ -87,7 +87,7 @@ export class Club {
       browser,
       build,
       report,
-      options: { ...address, outbox: dice.chance(0.7), earlyCommit: dice.chance(0.5) ? undefined : false },
+      options: { ...address, outbox: dice.chance(0.4) || undefined, earlyCommit: dice.chance(0.5) ? undefined : false },
     });
   }
 

@@ -45,7 +45,7 @@ const planOf = (seed: number, dice: Dice): TeamPlan => ({
   may: spreads[Math.floor(seed / 3) % 3] ?? 'none',
   due: dice.pick(spreads) ?? 'none',
   isAdopted: dice.chance(0.4),
-  hasOutbox: dice.chance(0.6),
+  hasOutbox: dice.chance(0.4),
   snapshotEntries: dice.pick([4, 12, 10_000]),
 });
 
@@ -184,7 +184,7 @@ export class Team {
     const { plan, server } = this;
     const options = {
       ...(server && { server: server.addressOf(plan.server === 'backend' ? namespace : '') }),
-      outbox: plan.hasOutbox,
+      outbox: plan.hasOutbox || undefined,
       earlyCommit: this.#earlyCommits.draw(name),
       settings: { snapshots: { entries: plan.snapshotEntries, bytes: 4e6 }, raft: { trailingEntries: 2 } },
     };

@@ -26,6 +26,7 @@ export interface Settings {
   readonly hasRetry: boolean;
   readonly comparesStates: boolean;
   readonly opening: {
+    readonly outbox: true | undefined;
     readonly earlyCommit: boolean | undefined;
     readonly snapshots?: { readonly threshold: number; readonly trailingEntries: number };
   };
@@ -98,7 +99,7 @@ export class Tab {
   open(token = (): string => this.profile.user): void {
     if (this.isOpening) return;
     const { ledger, site, settings } = this.#world;
-    const options = { ...settings.opening, server: site.address, token, outbox: true };
+    const options = { ...settings.opening, server: site.address, token };
     this.isOpening = true;
     void this.run(async ({ list, openRoom, trackSync }) => {
       const group = await openRoom({ ...options, machine: list, history: this.hasHistory }).catch((error: unknown) =>

@@ -31,6 +31,7 @@ export class World {
       hasRetry: dice.chance(0.5),
       comparesStates: dice.chance(0.4),
       opening: {
+        outbox: seed % 4 === 3 || undefined,
         earlyCommit: dice.chance(0.8) ? undefined : false,
         ...(dice.chance(0.3) && { snapshots: { threshold: 12, trailingEntries: 2 } }),
       },

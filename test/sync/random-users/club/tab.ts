@@ -39,6 +39,7 @@ export interface Settings {
   readonly isMixed: boolean;
   readonly offerLinks: boolean;
   readonly opening: {
+    readonly outbox: true | undefined;
     readonly earlyCommit: boolean | undefined;
     readonly snapshots: {
       readonly newcomersSkipLog: boolean;
@@ -218,7 +219,7 @@ export class Tab implements PageView {
     const { id, server, settings, journal } = this.#world;
     const address = settings.hasServer ? { server: server.address } : { signaling: server.address };
     const machine = (this.#machine ??= listOf(library.defineMachine));
-    const options = { ...settings.opening, ...address, machine, outbox: true, iceServers: [] };
+    const options = { ...settings.opening, ...address, machine, iceServers: [] };
     if (id === null) return library.createGroup(options);
     const confirmLink = (question: LinkQuestion): boolean => {
       const agrees = question.kind === 'enrol' || this.#visit.isPatient !== true;

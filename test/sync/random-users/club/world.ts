@@ -51,6 +51,8 @@ export class World {
       isMixed: seed % 5 === 0,
       offerLinks: dice.chance(0.5),
       opening: {
+        // Pages of an earlier release keep no change without the option.
+        outbox: seed % 5 === 0 || isOnRelease || undefined,
         earlyCommit: dice.chance(0.8) ? undefined : false,
         snapshots: {
           newcomersSkipLog: dice.chance(0.6),
