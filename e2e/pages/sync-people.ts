@@ -1,4 +1,4 @@
-/** A group with roles whose sync status has the option `people`. The heading is the user's id. */
+/** A group with roles, and its sync status. The heading is the user's id. */
 import {
   bindForm,
   formDraft,
@@ -26,7 +26,7 @@ declare global {
 async function start(): Promise<void> {
   const signaling = new URLSearchParams(location.search).get('signaling') ?? '';
   const group = await openInApp({ machine, signaling, iceServers: [], outbox: true, create: true });
-  const sync = trackSync(group, { noun: 'club', people: true, describe: String });
+  const sync = trackSync(group, { noun: 'club', describe: String });
   bindForm(formDraft(group, 'note', { initial: { note: '' } }), document.querySelector('form'));
   showSyncStatus(sync, document.querySelector('#status'));
   globalThis.club = {

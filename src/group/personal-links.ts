@@ -119,7 +119,7 @@ export interface People {
   /** Whether this tab has opened the personal link of this device. */
   hasOpened(link: HostId): boolean;
   userSwitch(): UserSwitch | null;
-  /** Set by the group's tracker. Returns whether it has the option `people`. */
+  /** Set by the group's tracker. Returns whether its option `people` is on. */
   offersSwitch?: () => boolean;
   /** Returns null in a group with accounts, and while the group does not list this browser. */
   ownerFacts(): OwnerFacts | null;

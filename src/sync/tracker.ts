@@ -47,7 +47,7 @@ function configured(group: SomeGroup, options: SomeOptions, environment: SyncEnv
   known?.configure(options);
   const tracker = known ?? new Tracker(group, validateSyncOptions(options), environment);
   trackers.set(group, tracker);
-  if (options.people === true || options.offerLinks === true) tracker.startPeople();
+  tracker.startPeopleIfWanted();
   return tracker;
 }
 
@@ -103,7 +103,7 @@ class Tracker implements StatusSource {
     const work = { changes: this.#changes, updates: this.#updates, unsaved: () => this.#unsaved() };
     this.#unusedLink = new UnusedLink(withOwnSignal(context), work);
     const people = peopleOf(group);
-    if (people !== null) people.offersSwitch = () => this.#options.people === true;
+    if (people !== null) people.offersSwitch = () => this.#options.people !== false;
     this.api = {
       getSnapshot,
       subscribe,
@@ -127,6 +127,10 @@ class Tracker implements StatusSource {
     const earlier = this.#options;
     this.#options = mergeOptions(earlier, given);
     if (this.#options !== earlier) this.#context.changed();
+  }
+
+  startPeopleIfWanted(): void {
+    if (this.#options.people !== false || this.#options.offerLinks === true) this.startPeople();
   }
 
   startPeople(): PeopleNotices | null {

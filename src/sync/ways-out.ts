@@ -43,7 +43,7 @@ function recoveryQuestion({ group, texts }: SyncContext): SyncQuestion | null {
 /** Whether only an owner's browser could recover the group, and none is connected or could return by a link. */
 function dependsOnAbsentOwner(context: SyncContext): boolean {
   const { group, host, options } = context;
-  const people = options.people === true ? peopleOf(group) : null;
+  const people = options.people === false ? null : peopleOf(group);
   if (people === null || recoveryQuestion(context) === null || host.mayRecover()) return false;
   const { server, link } = group.status();
   const owners = people.ownerFacts()?.owners;

@@ -227,7 +227,7 @@ describe('a kept change', () => {
     await ben.open();
     tablet.link = link;
     await tablet.open();
-    const asCy = club.view({ people: true });
+    const asCy = club.view();
     await asCy.shows('This change is by another member (Ben)');
     await asCy.shows('Use this browser as Ben');
     const question = actionsOf(asCy).find(({ label }) => label === 'Use this browser as Ben')?.confirm;
@@ -428,14 +428,15 @@ describe('a draft', () => {
     await ben.open();
     tablet.link = link;
     await tablet.open();
-    const asCy = club.view({ people: true });
+    const asCy = club.view();
     asCy.type('of Cy');
     await asCy.shows('Use this browser as Ben');
     expect(await asCy.press('Use this browser as Ben')).toBeUndefined();
     await tablet.open();
     const view = club.view();
     await tabs.pass(5000);
-    expect([view.typed, view.buttons]).toEqual([['of Ben', 'of Ben'], []]);
+    expect(view.typed).toEqual(['of Ben', 'of Ben']);
+    expect(view.buttons).toEqual(['Remove the other browser', 'Keep access']);
     expect([...club.pages.stored.values()].join()).not.toContain('of Cy');
   });
 });

@@ -1,4 +1,4 @@
-/** A club in virtual time, with or without a server, whose pages show the sync status with `people`. */
+/** A club in virtual time, with or without a server, whose pages show the sync status. */
 import { expect, onTestFinished } from 'vitest';
 import { personalLinks } from '../../src/group/personal-links.ts';
 import type { LocalGroup } from '../../src/host/local-group.ts';
@@ -155,7 +155,7 @@ export class LinkClub {
   readonly cluster: VirtualCluster<string[], string, number>;
   readonly #tabs: readonly Tab[];
 
-  private constructor(cluster: LinkClub['cluster'], { tabs = 1, sync = { people: true } }: ClubOptions) {
+  private constructor(cluster: LinkClub['cluster'], { tabs = 1, sync = {} }: ClubOptions) {
     const browsers: VirtualPages[] = [];
     this.cluster = cluster;
     this.#tabs = cluster.members.map(

@@ -313,7 +313,7 @@ describe('a user whose link has ended', () => {
 
 describe('the option offerLinks', () => {
   test('asks a user once, after the group has accepted a change of hers', async () => {
-    const club = await LinkClub.open({ sync: { people: true, offerLinks: true } });
+    const club = await LinkClub.open({ sync: { offerLinks: true } });
     const [ben, cy] = [club.tab(1), club.tab(2)];
     ben.group.presence.set({ name: 'Ben' });
     await expect(ben.member.propose('first')).rejects.toThrow('taken');
@@ -344,7 +344,7 @@ describe('the option offerLinks', () => {
     expect(ben.words).toBe('');
 
     const deviceLink = await club.cluster.wait(ben.group.users.linkDevice());
-    for (const tab of [ben, cy]) tab.options = { offerLinks: true };
+    for (const tab of [ben, cy]) tab.options = { people: false, offerLinks: true };
     await cy.returnBy(deviceLink);
     await cy.member.propose('third');
     await club.settle();

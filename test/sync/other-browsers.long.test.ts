@@ -165,7 +165,7 @@ describe('a returning user', () => {
 });
 
 test('a switch tells two users with one name apart, and then mentions his other browser', async () => {
-  const club = await LinkClub.open({ members: 4, sync: { people: true, reopen: () => undefined } });
+  const club = await LinkClub.open({ members: 4, sync: { reopen: () => undefined } });
   const [phone, tablet] = [club.tab(1), club.tab(2)];
   phone.group.presence.set({ name: 'Ben' });
   tablet.group.presence.set({ name: 'ben' });

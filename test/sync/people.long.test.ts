@@ -46,7 +46,7 @@ async function club() {
     { group }: Pick<User, 'group'>,
     more: SyncOptions<string[], string, number> = {},
     pages?: VirtualPages,
-  ) => new TrackedView(tabs, group, { people: true, ...more }, pages);
+  ) => new TrackedView(tabs, group, more, pages);
   const linkOf = async ({ group }: User, kind: 'personal' | 'device'): Promise<string> =>
     kind === 'device'
       ? tabs.outcome(group.users.linkDevice())
@@ -335,7 +335,7 @@ describe("another user's link", () => {
     await cy.join(await link);
     await cluster.advance(5000);
     const reopen = vi.fn();
-    const sync = trackSync(cy.group, { people: true, reopen });
+    const sync = trackSync(cy.group, { reopen });
     sync.submit('one');
     const switched = noticesOf({ sync })[0]?.actions[0]?.run();
     await cluster.advance(20_000);
@@ -440,7 +440,7 @@ test.each([{ hosted: false }, { hosted: true }])(
       for (const member of [ben, cy]) await member.reopen({ machine: code });
       await ben.jumpClock(days * dayMs);
       await cluster.advance(10_000);
-      const { notices } = trackSync(ben.group, { people: true }).getSnapshot();
+      const { notices } = trackSync(ben.group).getSnapshot();
       return notices.find(({ id }) => id === 'take-over')?.actions[0];
     }
     expect(await offerAfter(29, next)).toBeUndefined();

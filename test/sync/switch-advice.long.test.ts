@@ -9,12 +9,12 @@ import { collectWarnings } from '../warnings.ts';
 const machine = defineMachine({ name: 'none', initial: 0, may: 'editor', apply: (state) => ({ state, result: null }) });
 
 test.each([
-  ['has the option', [{ people: true }], false],
-  ['gets the option in a later call', [{}, { people: true }], false],
-  ['lacks the option', [{}], true],
+  ['has no options', [{}], false],
+  ['gets the option in a later call', [{ people: false }, { people: true }], false],
+  ['has turned the option off', [{ people: false }, {}], true],
   ['has lost the option', [{ people: true }, { people: false }], true],
   ['does not exist', [], true],
-])('advises `people: true` only if it is missing: the tracker %s', async (_, calls, isAdvised) => {
+])('advises `people` only if it is off: the tracker %s', async (_, calls, isAdvised) => {
   const warnings = collectWarnings();
   const cluster = await openCluster({ machine, outbox: true });
   const [, ben = expect.fail(), cy = expect.fail()] = cluster.members;
@@ -25,6 +25,6 @@ test.each([
   for (const options of calls) trackSync(cy.group, options);
   await cluster.advance(10_000);
   expect(cy.group.status().unusedInvite?.message).not.toContain('people');
-  const texts = ['personal link of another user', ...(isAdvised ? ['`people: true`'] : [])];
+  const texts = ['personal link of another user', ...(isAdvised ? ['`people: false`'] : [])];
   expect(warnings).toEqual(texts.map((text): unknown => expect.stringContaining(text)));
 });

@@ -78,11 +78,11 @@ export class PeopleNotices implements Part {
   }
 
   notices(): SyncNotice[] {
-    const { people, offerLinks } = this.#context.options;
-    const facts = people === true || offerLinks === true ? this.#people.ownerFacts() : null;
+    const { people = true, offerLinks } = this.#context.options;
+    const facts = people || offerLinks === true ? this.#people.ownerFacts() : null;
     if (facts === null) return [];
     const links = this.#isPanelShown ? [] : this.#aboutLinks(facts, this.#saving.reminder(this.#remindsAs(facts)));
-    return [...(people === true ? [...this.#takeOver(facts), ...this.#browsers.notices()] : []), ...links];
+    return [...(people ? [...this.#takeOver(facts), ...this.#browsers.notices()] : []), ...links];
   }
 
   #panelStatus(): SyncStatus {

@@ -235,7 +235,8 @@ export class Tab implements PageView {
     this.#world.id ??= group.id;
     const sync = library.trackSync(group, {
       noun: 'club',
-      people: true,
+      // The default differs between the releases.
+      ...(this.build === 'released' && { people: true }),
       ...(this.build === 'today' && { offerLinks: this.#world.settings.offerLinks }),
       describe: (command) => (command.op === 'add' ? command.text : command.op),
       onError: (_, command) => command.op === 'add',
