@@ -88,14 +88,15 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   'sign-out': {
     sources: [
-      ...within('src/host', 'signing-out.ts', 'stored-copy.ts', 'stored-loss.ts'),
-      ...within('src/browser', 'sign-out.ts', 'sign-out-listener.ts'),
+      ...within('src/host', 'signing-out.ts', 'stored-copy.ts', 'stored-loss.ts', 'group-identity.ts'),
+      ...within('src/browser', 'sign-out.ts', 'sign-out-listener.ts', 'earlier-releases.ts'),
     ],
     tests: within(
       'test',
       'host/stored-loss',
       'host/signing-out',
       'host/resigning',
+      'host/renewed-keys',
       'host/sign-out-notices',
       'host/deleted-stores',
       'calls/sign-out',
