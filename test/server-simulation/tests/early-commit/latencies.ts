@@ -79,7 +79,7 @@ export async function timeBesideFrozenVoter(
 export async function timeAfterRoleChange(scheduler: Scheduler, role: 'owner' | 'reader'): Promise<number> {
   const world = new EvenGroup(scheduler, { hasServer: true, hasAccessControl: true });
   const voter = await world.open({});
-  const proposer = await world.open({});
+  const proposer = await world.open({ earlyCommit: false });
   const { group } = await world.open({ earlyCommit: true });
   void voter.tab.run(() => voter.group.users.setRole(group.me?.id ?? assert.fail(), role));
   await scheduler.sleep(roundTripMs + 1);
