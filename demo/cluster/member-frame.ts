@@ -4,7 +4,7 @@ import { openDatabase, openIndexedDbStore } from 'flotilla/storage';
 import { iceServers } from '../shared/ice-servers.ts';
 import { explainFailure } from '../shared/start-problem.ts';
 import type { FrameHandle, FrameMessage } from './frame-cluster.ts';
-import { countedTerms, timing } from './timing.ts';
+import { asInThePaper, timing } from './timing.ts';
 
 const query = new URLSearchParams(location.search);
 const signaling = query.get('signaling');
@@ -37,7 +37,7 @@ export const frameOptions: TabOptions & {
 } = {
   ...tabOptions,
   ...(signaling !== null && { signaling }),
-  ...countedTerms,
+  ...asInThePaper,
   timing,
   immediate: true,
   // As in the paper, a closed member keeps its vote.

@@ -10,7 +10,11 @@ export const timing: TimingOptions = { heartbeatIntervalMs: 700, electionTimeout
 export const tickMs = 50;
 export const longestTimeoutMs: number = 2 * electionTimeoutMs;
 
-/** Terms are counted, as in the paper. By default they grow by random steps (I7). */
-export const countedTerms: {
+/** Terms are counted, and a newcomer receives the log. By default, terms grow by random steps (I7), and it does not (K16). */
+export const asInThePaper: {
   readonly settings: { readonly raft: Readonly<Record<'electionTicks' | 'heartbeatTicks' | 'termSpread', number>> };
-} = { settings: { raft: { electionTicks: 20, heartbeatTicks: 4, termSpread: 1 } } };
+  readonly snapshots: { readonly newcomersSkipLog: boolean };
+} = {
+  settings: { raft: { electionTicks: 20, heartbeatTicks: 4, termSpread: 1 } },
+  snapshots: { newcomersSkipLog: false },
+};

@@ -13,7 +13,7 @@ import {
 import { z } from 'zod';
 import type { MemberPicture } from '../../toolkit/trace/picture.ts';
 import { iceServers } from '../shared/ice-servers.ts';
-import { countedTerms } from '../cluster/timing.ts';
+import { asInThePaper } from '../cluster/timing.ts';
 import { type Command, type Table, table } from './machine.ts';
 
 /** The class size from which pages publish less detail less often, so that presence does not overload them. */
@@ -122,10 +122,10 @@ export const classPresence: PresenceDefinition<ClassPresence> = definePresence({
 export type DemoGroup = Group<Table, Command, string, ClassPresence>;
 
 /** What all members of a class have in common. */
-export const classOptions: typeof countedTerms & {
+export const classOptions: typeof asInThePaper & {
   readonly machine: MachineDefinition<Table, Command, string>;
   readonly presence: PresenceDefinition<ClassPresence>;
-} = { machine: table, presence: classPresence, ...countedTerms };
+} = { machine: table, presence: classPresence, ...asInThePaper };
 
 /**
  * Each tab is a member of its own, so that the page can show what members do: usually all tabs of a browser are one.
