@@ -43,7 +43,7 @@ describe('loading', () => {
   const bySnapshot: OpeningOptions<unknown> = { settings: { snapshots: { entries: 100, bytes: 100_000 } } };
 
   test.each([
-    ['a long log', {}],
+    ['a long log', { snapshots: { newcomersSkipLog: false } }],
     ['a snapshot', bySnapshot],
   ])('reports rising progress for %s, without blaming a browser', async (name, options) => {
     const tabs = new Tabs();

@@ -19,11 +19,15 @@ const compacting: ServerOptions = { ...usual, snapshotThreshold };
 const accounts: ServerOptions = { ...usual, ...withAccounts };
 const compactingAccounts: ServerOptions = { ...accounts, snapshotThreshold };
 
+/** These tests learn from a newcomer how much of the log the server has. */
+const withLog = { snapshots: { newcomersSkipLog: false } };
+
 type Server = Mounted | ServerProcess;
 type PageOptions = Partial<Parameters<typeof openRoom<number, string, number>>[0]>;
 
+/** The browsers of a merge have the default options. */
 async function browserOf(user: string): Promise<PageOptions> {
-  return { database: await newBrowser(), token: () => `editor:${user}` };
+  return { database: await newBrowser(), token: () => `editor:${user}`, snapshots: {} };
 }
 
 /** Opens the group, by default in a new browser. */
@@ -34,6 +38,7 @@ async function open(server: Server, options: PageOptions = {}): Promise<Page> {
     database: await newBrowser(),
     server: 'flotilla' in server ? server.flotilla.address(name) : server.address,
     iceTransportPolicy: 'relay',
+    ...withLog,
     ...options,
   });
   onTestFinished(() => page.close());
@@ -98,11 +103,11 @@ test('the threshold can be turned on and off for an existing directory', async (
 
 test('with access control, a tenth of the threshold applies', async () => {
   const server = await mount({ ...accounts, snapshotThreshold: 10 * snapshotThreshold });
-  await server.flotilla.open(board);
-  const page = await signIn(server, 'editor:ann', { iceTransportPolicy: 'relay' });
+  await server.flotilla.open({ ...board, ...withLog });
+  const page = await signIn(server, 'editor:ann', { iceTransportPolicy: 'relay', ...withLog });
   for (let i = 0; i < 70; i++) await page.propose('note');
   await vi.waitFor(async () => {
-    const newcomer = await signIn(server, 'editor:ben', { iceTransportPolicy: 'relay' });
+    const newcomer = await signIn(server, 'editor:ben', { iceTransportPolicy: 'relay', ...withLog });
     expect((await newcomer.read()).value).toHaveLength(70);
     await expect(firstCommandOf(newcomer)).rejects.toMatchObject({ code: 'COMPACTED' });
   }, polling);
