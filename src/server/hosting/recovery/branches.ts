@@ -90,7 +90,8 @@ async function isAccepted(
 
 async function branchesOf(own: ServerCopy, offers: readonly { readonly log: Backup }[]): Promise<Branches> {
   const { identity, group, checkpoint } = own;
-  const logs = [own.log, ...offers.map(({ log }) => log)];
+  const offered = offers.map(({ log }) => log);
+  const logs = [own.log, ...offered.map((log) => withEarlierEntries(log, offered))];
   const rank = (log: Backup): number => (own.isRolledBack && contains(log, own.log) ? 1 : 0);
   const [first = own.log, ...others] = logs
     .filter((log, i) => !logs.some((other, j) => contains(other, log) && (j < i || !contains(log, other))))
@@ -100,6 +101,23 @@ async function branchesOf(own: ServerCopy, offers: readonly { readonly log: Back
   const ordered = orderForRights(all);
   const confirmed = lastIndexOf(await withoutOverwrittenTail(identity, group, ordered[0].log, checkpoint));
   return { all, rights: mergeRights(ordered, checkpoint, confirmed) };
+}
+
+/**
+ * Extends a log backwards with the one that starts earliest and leads into it. A newcomer's log starts at its arrival
+ * (K16), and would otherwise supersede the entries that a merge or a change feed needs.
+ */
+function withEarlierEntries(log: Backup, others: readonly Backup[]): Backup {
+  const { start, entries, hardState } = log.state;
+  const [earlier] = others
+    .filter((other) => other.state.start.index < start.index)
+    .filter((other) => sharedBy(log, other) >= Math.max(start.index, other.state.snapshot?.index ?? 0))
+    .sort((one, other) => one.state.start.index - other.state.start.index);
+  if (earlier === undefined) return log;
+  const before = earlier.state.entries.filter(({ index }) => index <= start.index);
+  const commit = Math.max(hardState.commit, earlier.state.snapshot?.index ?? 0);
+  const state = { ...earlier.state, hardState: { ...hardState, commit }, entries: [...before, ...entries] };
+  return { ...log, read: earlier.read, state };
 }
 
 /**

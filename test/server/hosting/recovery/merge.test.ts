@@ -120,6 +120,20 @@ function compacted({ state, generation }: Backup, code: ListMachine): Backup {
 const releases = fork();
 const { a, b } = releases;
 
+test("I11 a newcomer's longer log does not supersede the earlier entries of another browser", async () => {
+  const whole = upgradedTo(a, 2, ['y', 'z']);
+  const earlier = upgradedTo(a, 2, ['y']);
+  const { state, ...arrival } = compacted(earlier, a);
+  const newcomer = { ...arrival, state: { ...state, entries: whole.state.entries.slice(-1) } };
+  const own = { identity, group: 'group' as GroupId, log: logOf('9'), isRolledBack: true, checkpoint: null };
+  const writer = { device: identity.host, access: 'writer', authorization: undefined, isVerifiable: true } as const;
+  const { all } = await findBranches(own, [
+    { ...writer, log: newcomer },
+    { ...writer, log: earlier },
+  ]);
+  expect(all[0].log.state).toEqual(whole.state);
+});
+
 test.each([
   ['appends the commands of the same release', upgradedTo(b, 2, ['y']), 0, ['b:y', 'b:z']],
   ['prefers the history whose release has commands', upgradedTo(a, 2, []), 0, ['b:z']],
