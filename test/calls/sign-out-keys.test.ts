@@ -138,6 +138,7 @@ test('a tab that has read the old key while the sign-out held the lock stops, an
   group.close();
   const release = await holdLock(nameOf(id));
   const late = await joinGroup({ machine: list, invite, immediate: true });
+  onTestFinished(() => late.close());
   await inDatabase((database) => database.groupIdentities.removeAndRenew(id));
   release();
   await expect.poll(() => late.status().stopped?.code, { timeout: 10_000 }).toBe('SIGNED_OUT');
@@ -160,6 +161,7 @@ test('so does a tab with a database of its own, which a sign-out does not lock',
 test('a tab of an earlier release, which would use the old key, prevents the sign-out', async () => {
   const { group, id } = await create();
   const release = await holdLock(`${forgettingListener}rc.2`);
+  onTestFinished(release);
   shortenWaits();
   await expect(leave(id)).rejects.toMatchObject({ code: 'STORAGE_IN_USE', outcome: 'not-done' });
   expect(group.status().stopped).toBeNull();
