@@ -190,13 +190,15 @@ describe('C32 a state that gives way to the group’s', () => {
     const club = await Club.start();
     const { database } = club.browser;
     const bo = await club.open();
+    const storedSnapshot = async () => (await database.committed(bo.id))?.state.snapshot;
+    const atArrival = await storedSnapshot();
     const update = database.updateGroup.bind(database);
     const hanging = vi
       .spyOn(database, 'updateGroup')
       .mockImplementation((id, change) => (change.lastDivergence ? new Promise(() => undefined) : update(id, change)));
     await club.book('friday');
     await club.tabs.pass(10_000);
-    expect((await database.committed(bo.id))?.state.snapshot ?? null).toBeNull();
+    expect(await storedSnapshot()).toEqual(atArrival);
     hanging.mockRestore();
     await club.track(await club.reload(bo)).shows(replaced);
   });
