@@ -43,7 +43,7 @@ async function withServer(cards: number, edits: number): Promise<Site> {
   step('the server to start');
   await compileServe();
   const { address } = await ServeProcess.start('--data', temporaryFolder(), '--port', '0');
-  step(`a page to add ${cards} cards`);
+  step(`a page to add ${cards} cards`, 600_000);
   const child = fork(new URL('hosted-founder.ts', import.meta.url), [address, String(cards), String(edits)]);
   const [invite] = (await once(child, 'message')) as [string];
   const visit = async (): Promise<number> => {
