@@ -84,7 +84,8 @@ test.skipIf(!existsSync('/dev/full'))(
     // LevelDB deletes the manifest that it failed to write, so the next attempt succeeds.
     symlinkSync('/dev/full', join(data, 'MANIFEST-000001'));
     const { log } = await ServerProcess.start(data);
-    expect(log.map(({ event }) => event)).toEqual(['starting', 'waiting', 'listening']);
+    const events = ['starting', 'waiting', 'listening', 'no-ice-servers'];
+    await expect.poll(() => log.map(({ event }) => event)).toEqual(events);
   },
 );
 
