@@ -30,18 +30,6 @@ async function create(options: { readonly outbox?: boolean }) {
   return group;
 }
 
-test.each([
-  [{}, 1],
-  [{ outbox: false }, 0],
-  [{ outbox: true }, 0],
-])('tracking a group that was opened with %o warns %i times', async (options, count) => {
-  const warn = vi.spyOn(console, 'warn').mockReturnValue();
-  const group = await create(options);
-  trackSync(group);
-  trackSync(group, { noun: 'seat' });
-  expect(warn.mock.calls.filter(([text]) => String(text).includes('outbox'))).toHaveLength(count);
-});
-
 test('`listGroups` counts kept changes only with `countKept`, and never results', async () => {
   const group = await create({ outbox: true });
   const sync = trackSync(group, { onResult: () => 'You have the seat.' });

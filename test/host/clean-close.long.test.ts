@@ -134,7 +134,8 @@ test('D14 a tab keeps the lock until its last write is done, and can reopen the 
   await tabs.outcome(group.propose('last'), 1);
   group.close();
   other.close();
-  expect(browser.locks.held).toBe(1);
+  // Those of the member's store and of the tab's outbox.
+  expect(browser.locks.held).toBe(2);
   const reopened = await tabs.opened(host.join(list, group.invite));
   expect(reopened.memberId).toBe(group.memberId);
   expect(reopened.state).toEqual(['first', 'last']);

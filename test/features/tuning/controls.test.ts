@@ -90,7 +90,11 @@ test('describe returns the last snapshot and the index of the membership, also a
   const member = await cluster.untilLeader();
   await member.propose('first');
   expect(member.group.describe()).toMatchObject({
-    options: { maxAppendBytes: 65_536, outbox: false, snapshots: { intervalMs: null, forNewcomers: false } },
+    options: {
+      maxAppendBytes: 65_536,
+      outbox: { maxCommands: 10_000 },
+      snapshots: { intervalMs: null, forNewcomers: false },
+    },
     lastSnapshot: null,
     membershipIndex: member.group.members.version,
   });

@@ -269,7 +269,7 @@ hosted.leadSoon();`,
     edits: [
       {
         file: 'src/member/commands/outbox.ts',
-        right: 'this.restored = storage.outbox;',
+        right: 'this.restored = { placement, commands };',
         wrong: 'this.restored = { placement: null, commands: [] };',
       },
     ],
