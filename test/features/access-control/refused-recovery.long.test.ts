@@ -257,7 +257,8 @@ describe('M26 those who have followed a rejected recovery', () => {
     await club.leave(eve);
     await eve.open(ann.group.invite);
     await eve.sees('shared');
-    expect(await lostBy(club, eve)).toEqual(['apart', 'by Eve']);
+    // Eve has joined after 'apart', and has only its effect.
+    expect(await lostBy(club, eve)).toEqual(['by Eve']);
   });
 
   test('hear of a split in which both sides have recovered', async () => {
