@@ -10,7 +10,7 @@ export const timing: TimingOptions = { heartbeatIntervalMs: 700, electionTimeout
 export const tickMs = 50;
 export const longestTimeoutMs: number = 2 * electionTimeoutMs;
 
-/** Terms are counted, and a newcomer receives the log. By default, terms grow by random steps (I7), and it does not (K16). */
+/** Terms are counted instead of growing by random steps (I7), and a newcomer receives the log (K16). */
 export const asInThePaper: {
   readonly settings: { readonly raft: Readonly<Record<'electionTicks' | 'heartbeatTicks' | 'termSpread', number>> };
   readonly snapshots: { readonly newcomersSkipLog: boolean };

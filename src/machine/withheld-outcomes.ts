@@ -1,5 +1,5 @@
 /**
- * Withholds the results and rejection reasons in a snapshot for a newcomer, because they can quote what has been deleted
+ * Withholds the results and rejection reasons in a snapshot for a newcomer, because they can quote what was deleted
  * since (K24). Sequence numbers, verdicts and the lengths of results stay, so the newcomer deduplicates commands and
  * expires sessions exactly as the other members do (C3).
  */
@@ -12,7 +12,7 @@ import { type SessionOutcome, Sessions } from './sessions.ts';
 import { readSnapshotHeader, type SnapshotHeader } from './snapshot-header.ts';
 import { lengthBytes } from './snapshot-stream.ts';
 
-/** The one byte that starts no MessagePack value. Only reducers' groups are fenced, and their results are MessagePack. */
+/** The one byte that starts no MessagePack value. A fenced group has a reducer, whose results are MessagePack. */
 const filler = 0xc1;
 
 const withheldReason = 'the reason is no longer known';

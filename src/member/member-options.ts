@@ -74,7 +74,7 @@ export interface MemberOptions {
   readonly newcomersSkipLog?: boolean | undefined;
   /** The size of the largest snapshot that is held in memory for newcomers. Default: `maxLogBytes`. @internal */
   readonly maxImageBytes?: number | undefined;
-  /** The size of the largest state that a server stores after a quiet spell (K26). Default: it stores none. @internal */
+  /** The size of the largest state that a server stores after a quiet spell (K26). Default: none. @internal */
   readonly maxUploadBytes?: number | undefined;
   /** Whether this member takes no vote (V15). @internal */
   readonly isGuest?: boolean | undefined;

@@ -1,6 +1,6 @@
 /**
- * Downloads the current state into the memory of a log-only member, which cannot compute it (K25). The sources are asked
- * one after another, because any of them may be frozen, and the first that sends a chunk is used.
+ * Downloads the current state into the memory of a log-only member, which cannot compute it (K25). The sources are
+ * asked one after another, because any of them may be frozen, and the first that sends a chunk is used.
  */
 import type { LinkActivity } from '../../core/link-activity.ts';
 import type { Index, NodeId } from '../../core/types.ts';
