@@ -1,6 +1,6 @@
 /**
- * Returns how many leading items two lists share. A long list of pending commands mostly grows at its end, and comparing
- * an item costs far less than processing it again.
+ * Returns how many leading items two lists share. A long list of pending commands mostly grows at its end, and
+ * comparing an item costs far less than processing it again.
  */
 export function sharedPrefix(one: readonly unknown[], other: readonly unknown[]): number {
   if (one === other) return one.length;

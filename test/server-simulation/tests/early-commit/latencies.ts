@@ -30,7 +30,10 @@ async function timeCommand(world: EvenGroup, page: CounterPage): Promise<Omit<Co
   return { kind: kindOf(page), result, seen: await Promise.all(seen), staleReads };
 }
 
-/** Lets each page propose in turn. @param options for each page, in the order of arrival: false turns `earlyCommit` off */
+/**
+ * Lets each page propose in turn.
+ * @param options for each page, in the order of arrival: false turns `earlyCommit` off
+ */
 export async function timeCommands(
   scheduler: Scheduler,
   { options, ...setup }: GroupSetup & { readonly options: readonly boolean[] },
