@@ -141,7 +141,8 @@ test('a secondary tab that closes while its primary tab is joining does not open
 /** Opens a new browser's first tab. Until `proceed` is called, replicas receive only the first half of the log. */
 async function withSlowDownload() {
   const tabs = new Tabs();
-  const created = await tabs.opened(tabs.open(0).create(list, signalingUrl, { autopilot: false }));
+  const options = { autopilot: false, snapshots: { newcomersSkipLog: false } };
+  const created = await tabs.opened(tabs.open(0).create(list, signalingUrl, options));
   await tabs.outcome(join(tabs.open(7), created.invite));
   const total = 12;
   for (let i = 0; i < total; i++) await tabs.outcome(created.propose('x'.repeat(40_000)));
