@@ -40,7 +40,10 @@ test('the largest append of tiny commands stays within the number of fields that
   };
   const tabs = new Tabs();
   const leader = await tabs.opened(
-    openHost(tabs, 0, today).create(unsealed(today.defineMachine(counter)), signalingUrl, largest),
+    openHost(tabs, 0, today).create(unsealed(today.defineMachine(counter)), signalingUrl, {
+      ...largest,
+      snapshots: { newcomersSkipLog: false },
+    }),
   );
   await tabs.outcome(Promise.all(Array.from({ length: 9000 }, () => leader.propose(1))));
   const old = await tabs.opened(openHost(tabs, 1, released).join(released.defineMachine(counter), leader.invite));
