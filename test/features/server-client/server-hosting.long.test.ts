@@ -43,6 +43,9 @@ test.each([
   const editors = [await open(1, invite), await open(2, invite)];
   await browsers.until(() => editors.every(isRunning) && browsers.sharePrivateTopic(0, 1, 2), 'all to join');
   for (const { memberId } of editors) await browsers.outcome(owner.members.promote(memberId));
+  // The two editors must be a majority without the server, which becomes a voter by itself.
+  await browsers.until(() => owner.members.list.every(({ kind }) => kind === 'voter'), 'the server to vote');
+  await browsers.outcome(owner.members.demote(server.memberId));
   await browsers.outcome(owner.propose('before'));
   await browsers.until(() => editors.every(({ state }) => state.length === 1), 'replication');
   for (const group of [owner, ...editors, server]) group.close();
