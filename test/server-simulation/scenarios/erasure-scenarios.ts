@@ -47,6 +47,17 @@ const crashDuringErasure: Scenario = async (stage, site) => {
   const newcomer = stage.pagesOf(site).at(-1);
   const first = await newcomer?.call((group) => group.commands({ from: 1 }).next());
   if (!(first instanceof RaftError)) report.fail('rights', 'a newcomer reads a command from before an erasure');
+  // A newcomer gets no log in any case. The backend's replica gets the server's.
+  const isCompacted = await handle(stage, site, (group) =>
+    group
+      .commands({ from: 1 })
+      .next()
+      .then(
+        () => false,
+        (error: unknown) => error instanceof RaftError && error.code === 'COMPACTED',
+      ),
+  );
+  if (isCompacted !== true) report.fail('rights', "the server's log has a command from before an erasure");
   await scheduler.sleep(5000);
   await loseDisk(stage);
   await openAs(stage, site, user);
