@@ -24,6 +24,8 @@ export class Device {
   readonly #club: Club;
   readonly #name: string;
   platform: Platform;
+  /** The option of the next `start`. */
+  earlyCommit: boolean | undefined;
   readonly #stores = new MemoryStores();
   #browser: TestBrowser;
   #host: Host | null = null;
@@ -80,7 +82,8 @@ export class Device {
       this.questions.push(question);
       return this.answer(question);
     };
-    const options = { autopilot: false, snapshots: { trailingEntries: 0 }, confirmLink, outbox: this.hasOutbox };
+    const { hasOutbox: outbox, earlyCommit } = this;
+    const options = { autopilot: false, snapshots: { trailingEntries: 0 }, confirmLink, outbox, earlyCommit };
     const { machine } = this.#club;
     const stored = this.#group && (await this.database.group(this.#group.id));
     if (link !== undefined) this.#group = await host.join(machine, link, options);

@@ -30,6 +30,10 @@ const removeDi =
 
 /** Cuts Ann off when Ben has stored `change`, but does not know that it is committed. Only Ben stays online. */
 async function loseAnnDuring({ club, ann, ben, di }: Scene, change: () => Promise<unknown>): Promise<void> {
+  // Otherwise Ben would commit the change as soon as he has stored it.
+  ben.close();
+  ben.earlyCommit = false;
+  await ben.open();
   for (const { group } of [ben, di]) await club.outcome(ann.group.members.promote(group.memberId));
   await club.leave(di);
   club.delayMs = 20;
