@@ -57,7 +57,7 @@ test.each(['a process', 'a tab'])('an outbox that %s enables late retains comman
   expect((await startOnline()).group.state.join('')).toBe('-abcd-ef-');
 });
 
-test('a command that was lost before the outbox was enabled does not block the stored ones', async () => {
+test('a command that was sent before the outbox was enabled is stored with the next one, and keeps its place', async () => {
   const tabs = new Tabs();
   const options = { autopilot: { voters: 1 } };
   const leader = tabs.open(5);
@@ -74,7 +74,7 @@ test('a command that was lost before the outbox was enabled does not block the s
   await tabs.opened(tabs.open(5).join(list, invite, options));
   const reopened = await tabs.opened(tabs.open(2).join(list, invite));
   await tabs.outcome(reopened.propose('last'));
-  expect(reopened.state).toEqual(['first', 'stored', 'last']);
+  expect(reopened.state).toEqual(['first', 'lost', 'stored', 'last']);
 });
 
 test.each([{ maxCommands: 1 }, { maxBytes: 100 }])(

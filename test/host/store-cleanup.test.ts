@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { forceNewGeneration } from '../../src/features/recovery/new-generation.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
+import { outboxStore } from '../../src/storage/cross-tab-database.ts';
 import { otherGroup, record } from '../storage/fixtures.ts';
 import { writeText } from '../storage/text-state.ts';
 import { TestBrowser } from './browser.ts';
@@ -34,7 +35,8 @@ test.each(['this release', 'an earlier release'])('deletes the store that %s has
   // Only a tab that opens during the recovery can still be reading it.
   expect((await database.storeIds()).includes(group.id)).toBe(release === 'this release');
   await tabs.pass(5000);
-  expect(await database.storeIds()).toEqual([(await database.group(group.id))?.store]);
+  const remaining = [outboxStore(group.id, 1), (await database.group(group.id))?.store];
+  expect(new Set(await database.storeIds())).toEqual(new Set(remaining));
   await tabs.outcome(reopened.propose('b'));
   expect(reopened.state).toEqual(['a', 'b']);
 });
