@@ -34,7 +34,7 @@ export type LinkMessage =
       readonly asksForOffers?: true | undefined;
       /** Whether it asks for them only while no backend has the group open. */
       readonly asksUnlessBackend?: true | undefined;
-      /** Whether the sender replaces a store of this group, and so is no newcomer (K16). */
+      /** Whether the sender has or replaces a log of this group, and so is no newcomer (K16). */
       readonly isReturning?: true | undefined;
     } & AdmissionClaim)
   /**
