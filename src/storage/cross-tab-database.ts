@@ -33,6 +33,8 @@ export interface CommittedState {
 /** Returns the name of the store that holds a tab's outbox, for use with `Database.storage`. */
 export const outboxStore = (group: GroupId, number: number): GroupId => `${group}.${number}` as GroupId;
 
+export const isOutboxStore = (store: GroupId): boolean => store.includes('.');
+
 /** Returns the numbers of the outboxes of `group` among the given store names. The inverse of `outboxStore`. */
 export const outboxNumbers = (group: GroupId, stores: readonly GroupId[]): readonly number[] =>
   stores.filter((store) => store.startsWith(`${group}.`)).map((store) => Number(store.slice(group.length + 1)));

@@ -11,6 +11,7 @@
 import type { IDBPObjectStore } from 'idb';
 import { RaftError } from '../../errors.ts';
 import type { GroupId } from '../../ids.ts';
+import { isOutboxStore } from '../cross-tab-database.ts';
 import type { RecordChange, ClaimedRecords, RecordTables, StoredRecords } from '../record-tables.ts';
 import {
   commitRead,
@@ -59,14 +60,14 @@ export class IndexedDbRecords implements RecordTables {
         const claimed = (await this.#lastNumber(database)) + 1;
         // An existing store is synced in a second transaction, because the records to repeat are not known yet.
         const syncsLater = claimed > 1 && this.#requestedDurability === 'strict';
-        const stored = await this.#claimAs(
-          claimed,
-          claim,
-          database,
-          syncsLater ? 'relaxed' : this.#requestedDurability,
-        );
+        // A new outbox has nothing to lose, and every first visit opens one. Its first command syncs the claim too.
+        const isDeferred = claimed === 1 && isOutboxStore(this.#group);
+        const durability = syncsLater || isDeferred ? 'relaxed' : this.#requestedDurability;
+        const stored = await this.#claimAs(claimed, claim, database, durability);
         // Retry on null: the previous owner wrote in the meantime. It stops once it learns that it has lost its lock.
         if (stored === null) continue;
+        if (isDeferred)
+          this.#unsynced.committed([{ table: 'hardStates', key: [1], bytes: claim }], { isRelaxed: true });
         if (syncsLater) await this.#syncClaim(claimed, claim, stored, database);
         return { ...stored, claimed };
       }

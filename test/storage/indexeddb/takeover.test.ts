@@ -2,7 +2,9 @@
 import 'fake-indexeddb/auto';
 import { openDB } from 'idb';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { outboxStore } from '../../../src/storage/cross-tab-database.ts';
 import { IndexedDbDatabase } from '../../../src/storage/indexeddb/indexeddb.ts';
+import { loadFrom } from '../../../src/storage/storage.ts';
 import { codeOf, founding, range, start, Store } from '../../../toolkit/testing/acceptance.ts';
 import { group } from '../fixtures.ts';
 import { resetIndexedDb } from '../reset-indexeddb.ts';
@@ -69,6 +71,24 @@ test('D19 the hints that a new owner has loaded survive a power cut', async () =
     await (await open()).write({ entries: range(5, 5, 1) });
   });
   expect(await first.reopen()).toMatchObject({ hardState: hint.hardState, entries: range(1, 5, 1) });
+});
+
+test('D19 a new outbox is claimed without a sync, and its first command survives a power cut', async () => {
+  const database = await IndexedDbDatabase.open(name);
+  const store = outboxStore(group, 1);
+  const command = { number: 1, payload: new Uint8Array([7]), time: 1, expires: null };
+  const spy = vi.spyOn(IDBDatabase.prototype, 'transaction');
+  const storage = database.storage(store);
+  await withPowerCut(async () => {
+    await loadFrom(storage);
+    expect(spy.mock.calls.filter(([, , options]) => options?.durability === 'strict')).toEqual([]);
+    await new Promise((done) => storage.keep({ add: [command], remove: [] }, done));
+  });
+  // The claim is the journal's first record.
+  expect(await (await openDB(name)).getAllKeys('hardStates')).toContainEqual([store, 1]);
+  const reopened = database.storage(store);
+  await loadFrom(reopened);
+  expect(reopened.outbox.commands).toMatchObject([command]);
 });
 
 test('fences off an owner that writes a checkpoint while its successor is claiming the store', async () => {
