@@ -15,7 +15,7 @@ export interface QuietUploadInit {
   readonly applier: Pick<Applier<unknown, unknown, unknown>, 'lastCommand'>;
   readonly snapshots: Pick<Snapshots, 'copies' | 'storeWithoutCompacting'>;
   readonly source: PeerState;
-  readonly options: Pick<SnapshotOptions, 'isHeldBack'>;
+  readonly options: SnapshotOptions;
   /** The size of the largest state that is uploaded. */
   readonly maxBytes: number;
   readonly tickMs: number;
