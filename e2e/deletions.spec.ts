@@ -107,8 +107,7 @@ test("a change of account leaves only the group's shared text in the browser", a
   const next = await context.newPage();
   await next.goto(`${harness}deletions.html`);
   await signInAs(next, server, 'bo');
-  // The new user downloads the group's log, which has the refused command too.
-  await expect.poll(() => storedTexts(next)).toEqual([texts.shared, texts.refused]);
+  await expect.poll(() => storedTexts(next)).toEqual([texts.shared]);
   expect(await next.evaluate(() => sync.draft('text').getSnapshot())).toBeUndefined();
   await expect(next.locator('body')).toContainText('All changes are saved');
 });
