@@ -8,15 +8,13 @@ import type { Deletion } from '../host/stored-places.ts';
 import { withoutInvite } from '../identity/invite-link.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
 import { isRevisit } from './invite-address.ts';
+import { successorKey } from './kept-text.ts';
 import { originStorage, tabStorage } from './web-storage.ts';
 
 const browserPrefix = 'flotilla.address.';
 const tabPrefix = 'flotilla group at ';
 /** Takes the place of a deleted group's id, so that the next visit can say why its group is new. */
 const goneMark = 'gone';
-
-/** The key of the `sessionStorage` item that marks a group as the successor of one that is gone. */
-export const successorKey = (group: GroupId): string => `flotilla.successor.${group}`;
 
 const checksumOf = (...parts: readonly unknown[]): string =>
   crc32c(new TextEncoder().encode(JSON.stringify(parts))).toString(16);

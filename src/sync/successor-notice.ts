@@ -1,5 +1,5 @@
 /** Tells a user that `openFromUrl` has created this group, because the last one at its address is gone. */
-import { successorKey } from '../browser/remembered-group.ts';
+import { successorKey } from '../browser/kept-text.ts';
 import type { SyncContext } from './context.ts';
 import type { SyncNotice } from './types.ts';
 
