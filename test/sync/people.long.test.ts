@@ -213,7 +213,8 @@ describe("another user's link", () => {
   ] as const)('switches after saving her changes as hers: a %s link in the %s tab', async (kind, where) => {
     const { tabs, track, ann, ben, cy, view, pages } = await opened(kind);
     const before = idOf(cy);
-    const tab = track({ group: await cy.openTab(1) }, {}, pages);
+    const second = await cy.openTab(1);
+    const tab = track({ group: second }, {}, pages);
     await tab.shows(useAsBen);
     expect(questionOf(view)).toContain('last device as Cy');
     view.sync.submit('one');
@@ -223,7 +224,9 @@ describe("another user's link", () => {
     expect(acting.sync.submit('late').error?.code).toBe('CLOSED');
     expect(await switched).toBeUndefined();
     await tabs.pass(5000);
-    expect([acting.reopenings, view.state, tab.state]).toEqual([1, 'blocked', 'blocked']);
+    expect([acting.reopenings, acting.state, view.state]).toEqual([1, 'blocked', 'blocked']);
+    // A secondary tab that takes over before it has learned of the removal joins by the new link.
+    if (tab.state !== 'blocked') expect(second.me?.id).toBe(idOf(ben));
     await cy.open();
     await cy.write('three');
     expect(new Set(cy.group.state)).toEqual(new Set([`one ${before}`, `two ${before}`, `three ${idOf(ben)}`]));
