@@ -6,7 +6,7 @@ import { notesBy } from './server-groups.ts';
 import { unsealed } from './unsealed.ts';
 import { builds, mixedPairs, openHost } from './virtual-hosts.ts';
 
-const options = { compression: true, autopilot: false, snapshots: { trailingEntries: 0 } };
+const options = { compression: true, autopilot: false, snapshots: { trailingEntries: 0, newcomersSkipLog: false } };
 const text = 'x'.repeat(50_000);
 
 beforeEach(() => {

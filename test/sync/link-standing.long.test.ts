@@ -128,7 +128,7 @@ describe('a new link', () => {
   });
 
   test('counts as received only once a notice has shown it', async () => {
-    const club = await LinkClub.open({ members: 2, sync: {} });
+    const club = await LinkClub.open({ members: 2, sync: { people: false } });
     const ann = club.tab(0);
     const unreceived = async () =>
       (await club.cluster.wait(ann.local.platform.database.group(ann.group.id)))?.unreceivedLinks;

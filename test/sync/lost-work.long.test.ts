@@ -44,11 +44,17 @@ async function dropped(alone?: (creator: User, world: SplitWorld) => Promise<unk
   const pages = new VirtualPages();
   const visit = async (given: Options = {}, code = world.machine): Promise<TrackedView> =>
     new TrackedView(tabs, await creator.open(code), given, pages);
+  /** The offer appears once the creator has the group's state, and so before it is a member again. */
+  const rejoin = async (): Promise<void> => {
+    await (await visit()).shows(add);
+    const isMember = (): boolean => creator.group.members.list.some(({ id }) => id === creator.group.memberId);
+    await tabs.until(() => isMember() && creator.group.status().phase === 'running', 'the admission', 1);
+  };
   const copies = async (): Promise<number> => {
     await tabs.pass(3000);
     return creator.disk.groups.size - 1;
   };
-  return { tabs, creator, ann, pages, visit, copies };
+  return { tabs, creator, ann, pages, visit, rejoin, copies };
 }
 
 test.each([
@@ -89,9 +95,9 @@ test.each(['the same', 'its own'])(
 );
 
 test('an offer stays on the page while the member waits for its vote', async () => {
-  const { tabs, creator, visit } = await dropped();
+  const { tabs, creator, visit, rejoin } = await dropped();
   tabs.delayMs = 50;
-  await (await visit()).shows(add);
+  await rejoin();
   const view = await visit();
   await view.shows(add);
   const seen = new Set<string>();
@@ -125,8 +131,8 @@ test('a refused change stays on offer, without those that were sent', async () =
 });
 
 test('without an outbox, the copy outlasts an added change that is only in memory', async () => {
-  const { tabs, ann, creator, visit, copies } = await dropped(undefined, { options: { outbox: false } });
-  await (await visit()).shows(add);
+  const { tabs, ann, creator, visit, rejoin, copies } = await dropped(undefined, { options: { outbox: false } });
+  await rejoin();
   creator.leave();
   await tabs.pass(15_000);
   ann.leave();
@@ -273,8 +279,8 @@ test('a copy stays if the disk has no room for its change', async () => {
 });
 
 test('a copy outlasts an added change that is refused later, and kept only in memory', async () => {
-  const { tabs, ann, creator, visit, copies } = await dropped(undefined, { options: { outbox: false } });
-  await (await visit()).shows(add);
+  const { tabs, ann, creator, visit, rejoin, copies } = await dropped(undefined, { options: { outbox: false } });
+  await rejoin();
   creator.leave();
   await tabs.pass(15_000);
   await ann.write('no last');

@@ -30,7 +30,7 @@ describe('a change that needs the new rules', () => {
 
   test('still waits if its tab ends between the refusal and the review', async () => {
     world.diskMs = 200;
-    const first = await world.open({ rules });
+    const first = await world.open({ rules, outbox: true });
     first.sync.submit('robot');
     first.group.propose('robot, told').catch(() => undefined);
     while ((await world.storedRows()).length < 2) await world.time.pass(50);

@@ -34,7 +34,7 @@ const boardWith = (command: z.ZodType<{ id: string }, z.ZodTypeDef, unknown>) =>
 test.each([false, true])('copies the cards that a field with a default has emptied (server: %s)', async (server) => {
   const warn = vi.spyOn(console, 'warn').mockReturnValue();
   const original = boardWith(schema);
-  const cluster = await openCluster({ machine: original, members: 2, server });
+  const cluster = await openCluster({ machine: original, members: 2, hosted: server });
   const [ann, ben] = cluster.members;
   assert(ann && ben);
   for (const id of ['pack', 'cook']) await ann.propose({ id });

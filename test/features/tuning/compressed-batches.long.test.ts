@@ -49,7 +49,7 @@ test.each([true, false])('a burst is proposed and replicated in order, with comp
 
 test('a replica that pulls the log receives compressed entries', async () => {
   const pages = new Pages();
-  const options = { ...compressing, settings: { maxLearners: 0 } };
+  const options = { ...compressing, settings: { maxLearners: 0 }, snapshots: { newcomersSkipLog: false } };
   const leader = await pages.opened((await pages.browser(0)).create(list, signalingUrl, options));
   await pages.burst(leader);
   const observer = await pages.outcome((await pages.browser(1)).join(list, leader.invite, options));
