@@ -18,15 +18,22 @@ export function blockOf(page: string, language: string, words = ''): string {
 /** Returns the README's example page, changed to import `flotilla` by package name so that a bundler can resolve it. */
 export const readmeExample = (): string => blockOf('README.md', 'html').replace("'./flotilla.js'", "'flotilla'");
 
-/** Returns a plugin that adds the README's example to the build as `demo/hello.html`, without writing that file. */
+/**
+ * Returns a plugin that adds the README's example to the build as `demo/hello.html`, without writing that file.
+ * `demo/hello-signaling.html` also passes the `signaling` of its query, so that other browsers can join its group.
+ */
 export function withExample(): Plugin {
-  const page = normalizePath(at('demo/hello.html'));
+  const signaling = "signaling: new URLSearchParams(location.search).get('signaling'),";
+  const pages = new Map([
+    [normalizePath(at('demo/hello.html')), readmeExample()],
+    [normalizePath(at('demo/hello-signaling.html')), readmeExample().replace('{ machine,', `$& ${signaling}`)],
+  ]);
   return {
     name: 'readme-example',
     enforce: 'pre',
-    options: (options) => ({ ...options, input: [...(options.input as string[]), page] }),
-    resolveId: (id) => (normalizePath(id) === page ? page : null),
-    load: (id) => (id === page ? readmeExample() : null),
+    options: (options) => ({ ...options, input: [...(options.input as string[]), ...pages.keys()] }),
+    resolveId: (id) => (pages.has(normalizePath(id)) ? normalizePath(id) : null),
+    load: (id) => pages.get(id) ?? null,
   };
 }
 

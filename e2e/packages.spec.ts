@@ -136,9 +136,9 @@ test('the packed packages provide the entry points, both CLI commands, and a bun
     await expect(first).toHaveURL(/#flotilla=/);
     await second.goto(first.url());
     await third.goto(`${address}modules.html${new URL(first.url()).hash}`);
-    await expect(third.locator('output')).toHaveText('0');
-    await second.getByRole('button').click();
-    for (const tab of [first, second, third]) await expect(tab.locator('output')).toHaveText('1');
+    await expect(third.getByRole('button', { name: 'A1' })).toBeVisible();
+    await second.getByRole('button', { name: 'A1' }).click();
+    for (const tab of [first, second, third]) await expect(tab.locator('output')).toHaveText('A1');
   } finally {
     await server.close();
   }
@@ -223,10 +223,8 @@ test('tabs of a blank Vite project form a group @long', async ({ browserContext 
     await expect(first).toHaveURL(/#flotilla=/);
     await second.goto(first.url());
     await third.goto(first.url());
-    // The group is open once the page shows the state.
-    await expect(second.locator('output')).toHaveText('0');
-    await second.getByRole('button').click();
-    for (const page of [first, second, third]) await expect(page.locator('output')).toHaveText('1');
+    await second.getByRole('button', { name: 'A1' }).click();
+    for (const page of [first, second, third]) await expect(page.locator('output')).toHaveText('A1');
   } finally {
     await server.close();
   }
@@ -278,9 +276,8 @@ for (const [name, bundle] of Object.entries(bundlers)) {
       await first.goto(server.resolvedUrls?.local[0] ?? '');
       await expect(first).toHaveURL(/#flotilla=/);
       await second.goto(first.url());
-      await expect(second.locator('output')).toHaveText('0');
-      await second.getByRole('button').click();
-      for (const page of [first, second]) await expect(page.locator('output')).toHaveText('1');
+      await second.getByRole('button', { name: 'A1' }).click();
+      for (const page of [first, second]) await expect(page.locator('output')).toHaveText('A1');
     } finally {
       await server.close();
     }

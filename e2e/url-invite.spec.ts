@@ -14,20 +14,20 @@ const open = (page: Page): Promise<string> => page.evaluate(async () => (await f
 
 test('the README example follows a pasted link, Back, and a link to a heading', async ({ openTab, demo }) => {
   const friend = await openTab(`${demo}hello.html`);
-  await expect(friend.locator('output')).toHaveText('0');
-  await friend.getByRole('button').click();
+  await friend.getByRole('button', { name: 'A1' }).click();
   const page = await openTab(`${demo}hello.html#flotilla=new`);
-  const count = page.locator('output');
-  await expect(count).toHaveText('0');
+  const taken = page.locator('output');
+  await page.getByRole('button', { name: 'A2' }).click();
+  await expect(taken).toHaveText('A2');
 
   await page.goto(friend.url());
-  await expect(count).toHaveText('1');
+  await expect(taken).toHaveText('A1');
   await page.evaluate(() => (location.hash = 'help'));
   await expect(page).toHaveURL(friend.url().replace('#', '#help?'));
   await page.reload();
-  await expect(count).toHaveText('1');
+  await expect(taken).toHaveText('A1');
   await page.evaluate(() => history.go(-2));
-  await expect(count).toHaveText('0');
+  await expect(taken).toHaveText('A2');
   await page.goBack();
   await expect(page).toHaveURL('about:blank');
 });

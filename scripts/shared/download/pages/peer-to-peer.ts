@@ -1,4 +1,4 @@
-/** The README's counter, with a signaling server. The first visitor creates the group, and the second one joins it. */
+/** A counter, with a signaling server. The first visitor creates the group, and the second one joins it. */
 import { createGroup, defineMachine, joinGroup } from 'flotilla';
 import { reach } from './milestones.ts';
 
