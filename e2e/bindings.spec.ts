@@ -1,4 +1,4 @@
-/** The components of docs/guides/vue-and-svelte.md, as they are printed. */
+/** The components of docs/guides/routing.md, as they are printed. */
 import { expect, test } from './fixtures.ts';
 
 for (const framework of ['vue', 'svelte'] as const) {

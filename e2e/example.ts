@@ -51,7 +51,7 @@ function roomModule(): string {
 }
 
 const boundComponent = (language: string): string =>
-  blockOf('docs/guides/vue-and-svelte.md', language, './machine.js')
+  blockOf('docs/guides/routing.md', language, './machine.js')
     .replace('./machine.js', '../count-machine.ts')
     .replace('({ machine,', '({ machine, iceServers: [],');
 

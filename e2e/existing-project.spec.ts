@@ -59,12 +59,12 @@ async function followList(framework: string): Promise<void> {
   }
 }
 
-/** Adds the guide's other blocks, for the type check. e2e/bindings.spec.ts runs the components. */
+/** Adds the guides' other blocks, for the type check. e2e/bindings.spec.ts runs the components. */
 function addOtherSnippets(framework: string): void {
   const machine = readFileSync(at('e2e/pages/count-machine.ts'), 'utf8');
   const bound = (words: string): string => blockWith(guide, words).replace('flotilla/vue', `flotilla/${framework}`);
   write('src/machine.ts', machine.replace('../../src/index.ts', 'flotilla'));
-  write(`src/Count.${framework}`, blockOf(guide, framework, './machine.js'));
+  write(`src/Count.${framework}`, blockOf('docs/guides/routing.md', framework, './machine.js'));
   write('src/selectors.ts', `${bound('useConnection(')}export { online, problem };`);
   write('src/hooks.ts', `import { machine } from './rules.js';\n${bound('hooksFor(')}`);
 }

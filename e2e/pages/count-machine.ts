@@ -1,4 +1,4 @@
-/** The machine of the components in docs/guides/vue-and-svelte.md. */
+/** The machine of the components in docs/guides/routing.md. */
 import { defineMachine, type MachineDefinition } from '../../src/index.ts';
 
 export const machine: MachineDefinition<{ count: number }, string, null> = defineMachine({
