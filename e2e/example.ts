@@ -57,7 +57,6 @@ const boundComponent = (language: string): string =>
 
 const modules: Readonly<Record<string, () => string>> = {
   'Counter.svelte': () => blockOf('docs/guides/vue-and-svelte.md', 'svelte', '{$group}'),
-  'plain.js': () => `export default (group, document) => {\n${blockOf('docs/existing-project.md', 'js')}};`,
   'Bound.svelte': () => boundComponent('svelte'),
   'Bound.vue': () => boundComponent('vue'),
   'room.js': roomModule,

@@ -7,12 +7,13 @@ declare module 'virtual:readme/Counter.svelte' {
 }
 
 declare module 'virtual:readme/room.js' {
-  /** Returns the group. */
-  export default function enter(machine: object, signaling: string | undefined): Promise<object>;
-}
+  /** The group, as far as the page uses it. */
+  interface Counter {
+    subscribe(listener: (count: number) => void): void;
+    propose(command: string): Promise<number>;
+  }
 
-declare module 'virtual:readme/plain.js' {
-  export default function show(group: object, document: HTMLElement): void;
+  export default function enter(machine: object, signaling: string | undefined): Promise<Counter>;
 }
 
 declare module 'virtual:released/*' {

@@ -2,23 +2,13 @@
 import type { Page } from 'playwright/test';
 import { expect, test } from './fixtures.ts';
 
-test('the documented Svelte and plain JavaScript examples show and update the same counter', async ({
-  browserContext,
-  harness,
-  signaling,
-}) => {
+test('the documented Svelte example reads a group as a store', async ({ browserContext, harness, signaling }) => {
   const page = await browserContext.newPage();
   await page.goto(`${harness}examples.html?signaling=${encodeURIComponent(signaling.url)}`);
-  const svelte = page.locator('#svelte button');
-  const plain = page.locator('#plain output');
-  await expect(svelte).toHaveText('0');
-  await expect(plain).toHaveText('0');
-  await svelte.click();
-  await expect(svelte).toHaveText('1');
-  await expect(plain).toHaveText('1');
-  await page.locator('#plain button').click();
-  await expect(svelte).toHaveText('2');
-  await expect(plain).toHaveText('2');
+  const count = page.getByRole('paragraph');
+  await expect(count).toHaveText('0');
+  await page.getByRole('button').click();
+  await expect(count).toHaveText('1');
 });
 
 for (const [kind, hasServer] of [

@@ -107,8 +107,8 @@ for (const framework of ['vue', 'svelte']) {
       const ann = await browser.newPage();
       const ben = await browser.newPage();
       await ann.goto(address);
-      await ann.getByRole('button', { name: 'Start a new list' }).click();
-      await ben.goto((await ann.getByRole('link', { name: 'Invite link' }).getAttribute('href')) ?? '');
+      await expect(ann.getByRole('status')).toHaveText('All changes are saved');
+      await ben.goto(ann.url());
       await addGuest(ann, '');
       await expect(ann.locator('.flotilla-sync')).toContainText('Enter a name.');
       for (const name of ['Ada', 'Bob', 'Cleo']) await addGuest(ann, name);

@@ -100,7 +100,9 @@ const placeholders: Readonly<Record<string, string>> = {
 /** Returns the module of the snippet that has a component. */
 function snippetWith(component: string): string {
   const code = snippets.find((snippet) => componentsOf(snippet).includes(component)) ?? '';
-  const body = code.replaceAll(/^export function/gm, 'function').replace('{ machine, id,', '$& iceServers: [],');
+  const body = code
+    .replaceAll(/^export function/gm, 'function')
+    .replace('{ machine, signaling', '{ iceServers: [], machine, signaling');
   return `${placeholders[component] ?? ''}\n${body}\nexport { ${componentsOf(code).join()} };`;
 }
 
@@ -131,7 +133,7 @@ const modules: Readonly<Record<string, string>> = {
     import { createGroup } from 'flotilla';
     import { GroupProvider, useConnection, useGroup, useOpenGroup, usePending, usePendingInOtherTabs } from 'flotilla/react';
     import { createRoot } from 'react-dom/client';
-    import { BrowserRouter, Route, Routes, useParams } from 'react-router';
+    import { BrowserRouter, Route, Routes } from 'react-router';
     import { App } from './App.tsx';
     import { Board, NewBoard } from './Board.tsx';
     import { BookingForm } from './BookingForm.tsx';
@@ -170,12 +172,11 @@ const modules: Readonly<Record<string, string>> = {
         <ShareWithRoles /><LinkDevice /><button onClick={revoke}>Revoke</button>
       </GroupProvider>;
     }
-    const Guests = () => <Page id={useParams().id} />;
     createRoot(document.querySelector('#root')).render(
       <BrowserRouter><main><Routes>
         <Route path="/" element={<NewBoard />} />
         <Route path="/counter" element={<App />} />
-        <Route path="/guests/:id" element={<Guests />} />
+        <Route path="/guests" element={<Page />} />
         <Route path="/roles" element={<Roles />} />
         <Route path="/boards/:id" element={<Board />}><Route index element={<Snippets />} /></Route>
       </Routes></main></BrowserRouter>);`,
@@ -238,18 +239,20 @@ test("the guides' React snippets work with React Compiler @long", async ({ clust
     await expect(status(second)).toHaveText('All changes are saved');
     await expect(region(late, 'Unsaved')).toBeEmpty();
 
-    await second.goto(late.url().replace('/boards/', '/guests/'));
-    await expect(second.getByRole('heading', { name: 'Mine' })).toBeVisible();
+    await second.goto(`${site.url}guests`);
+    await expect(status(second)).toHaveText('All changes are saved');
     await button(second, 'Submit').click();
-    await expect(leading.getByLabel('Title').first()).toHaveValue('Party');
+    await expect(second.getByRole('heading', { name: 'Party' })).toBeVisible();
     await expect(status(second)).toHaveText('All changes are saved');
     await button(second, 'Submit').click();
     await expect(second.locator('.flotilla-sync')).toContainText('Taken');
 
     await second.goto(`${site.url}counter`);
-    await button(second, 'Start a new counter').click();
     await button(second, '0').click();
     await expect(button(second, '1')).toBeVisible();
+    await expect(status(second)).toHaveText('All changes are saved');
+    await second.getByRole('link', { name: 'New counter' }).click();
+    await expect(button(second, '0')).toBeVisible();
 
     await second.goto(`${site.url}roles`);
     const shareLink = second.getByLabel('Share link');

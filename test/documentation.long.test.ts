@@ -183,7 +183,6 @@ test('JavaScript, HTML and framework code blocks appear only on the pages that b
   // own tests.
   const known = [
     './README.md',
-    'docs/existing-project.md',
     'docs/guides/rooms.md',
     'docs/guides/routing.md',
     'docs/guides/three-servers.md', // run by three-servers.real.test.ts

@@ -1,7 +1,6 @@
-/** Mounts the documented Svelte and plain JavaScript examples on one shared group. */
+/** Mounts the documented Svelte example, beside a button that changes its group. */
 import { mount } from 'svelte';
 import Counter from 'virtual:readme/Counter.svelte';
-import showPlainly from 'virtual:readme/plain.js';
 import { createGroup, defineMachine } from '../../src/index.ts';
 
 const machine = defineMachine({
@@ -13,11 +12,5 @@ const machine = defineMachine({
 const signaling = new URLSearchParams(location.search).get('signaling') ?? '';
 const group = await createGroup({ machine, signaling });
 
-function section(id: string): HTMLElement {
-  const found = document.getElementById(id);
-  if (found === null) throw new Error(`no section ${id}`);
-  return found;
-}
-
-mount(Counter, { target: section('svelte'), props: { group } });
-showPlainly(group, section('plain'));
+mount(Counter, { target: document.body, props: { group } });
+document.querySelector('button')?.addEventListener('click', () => void group.propose('+1'));

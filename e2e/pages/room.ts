@@ -1,5 +1,4 @@
-/** Opens a group with the documented room example, and displays it with the plain JavaScript example. */
-import showPlainly from 'virtual:readme/plain.js';
+/** Opens a group with the documented room example, and shows its counter. */
 import enter from 'virtual:readme/room.js';
 import { defineMachine } from '../../src/index.ts';
 
@@ -10,4 +9,6 @@ const machine = defineMachine({
 });
 
 const signaling = new URLSearchParams(location.search).get('signaling');
-showPlainly(await enter(machine, signaling ?? undefined), document.body);
+const group = await enter(machine, signaling ?? undefined);
+group.subscribe((count) => document.querySelector('output')?.replaceChildren(String(count)));
+document.querySelector('button')?.addEventListener('click', () => void group.propose('+1'));

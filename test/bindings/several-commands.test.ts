@@ -1,9 +1,9 @@
-/** Runs the guide's handler that proposes several commands, as it is printed. */
+/** Runs the guide's handler that submits several commands, as it is printed. */
 import { readFileSync } from 'node:fs';
 import { runInThisContext } from 'node:vm';
 import { assert, expect, onTestFinished, test } from 'vitest';
 import { effectScope, nextTick } from 'vue';
-import { defineMachine } from '../../src/index.ts';
+import { defineMachine, trackSync } from '../../src/index.ts';
 import { useReplicated } from '../../src/vue/index.ts';
 import { openCluster } from '../../toolkit/testing/index.ts';
 
@@ -17,7 +17,7 @@ test("the guide's handler swaps two seats under Vue", async () => {
   const guide = readFileSync('docs/guides/vue-and-svelte.md', 'utf8');
   const code = /^## Several commands in one handler$.*?^```js$(.*?)^```$/ms.exec(guide)?.[1];
   assert(code);
-  const setup = runInThisContext(`(group, useReplicated) => { ${code}; return swapSeats; }`) as (
+  const setup = runInThisContext(`(group, useReplicated, trackSync) => { ${code}; return swapSeats; }`) as (
     ...names: unknown[]
   ) => () => void;
   const cluster = await openCluster({ machine, members: 1, seed: 1 });
@@ -27,7 +27,7 @@ test("the guide's handler swaps two seats under Vue", async () => {
     scope.stop();
     return cluster.close();
   });
-  const swapSeats = scope.run(() => setup(group, useReplicated));
+  const swapSeats = scope.run(() => setup(group, useReplicated, trackSync));
   assert(swapSeats);
   await nextTick();
   swapSeats();
