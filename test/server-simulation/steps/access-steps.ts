@@ -1,6 +1,7 @@
 /** What users do with roles, invites and links. */
 import { RaftError } from '../../../src/errors.ts';
 import type { EndedInvite } from '../../../src/group/users.ts';
+import { decodeInvite } from '../../../src/identity/invite.ts';
 import type { Browser } from '../browser.ts';
 import type { Acknowledgement } from '../model/ledger.ts';
 import { type Link, type ModelRole, ranks } from '../model/rights.ts';
@@ -50,6 +51,7 @@ export async function invite(
   // An application adds a lifetime to the date on its own clock.
   const localUntil = until + page.browser.computer.clockErrorMs;
   const options = { role, ...(isSingleUse && { uses: 1 }), ...(until < Infinity && { until: localUntil }) };
+  if (role !== 'reader' && (isSingleUse || until < Infinity) && !(await revokeOriginal(page, stage))) return null;
   const answer = await manage(page, stage, `invite ${JSON.stringify(options)}`, (group) =>
     group.invites.create(options),
   );
@@ -57,6 +59,21 @@ export async function invite(
   const link = page.site.rights.addLink({ ...terms, text: answer.result, knownAt: stage.scheduler.now });
   stage.report.tell(`that is ${link.name}`);
   return { link, made: answer.acknowledgement };
+}
+
+/** Ends the full link from before access control, as the guide says to. Returns whether it has ended. */
+async function revokeOriginal(page: Page, stage: Stage): Promise<boolean> {
+  const { site, group } = page;
+  const entry = group?.invites.list.findLast(({ by, role }) => by === null && role !== 'reader');
+  if (site.plan.accessControlFrom !== 2 || entry?.endedBy !== null) return true;
+  const isOriginal = ({ text, role }: Link): boolean =>
+    text !== null && role !== 'reader' && decodeInvite(text).key === undefined;
+  if (site.entrance && isOriginal(site.entrance.link)) site.entrance = null;
+  excuseUnlisted(page, isOriginal);
+  const answer = await manage(page, stage, 'revoke the original link', ({ invites }) => invites.revoke(entry.id));
+  if (answer === null) return false;
+  for (const { endings } of site.rights.links.filter(isOriginal)) endings.push(answer.acknowledgement);
+  return true;
 }
 
 function addSuccessors({ rights }: Site, ended: readonly EndedInvite[], now: number): void {
