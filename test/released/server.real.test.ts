@@ -175,8 +175,10 @@ describe('the data directory of release 3c4d2b2', () => {
   ])('serves a returning owner with %s code and an editor with %s code', async (_, __, ownerBuild, editorBuild) => {
     const deployment = new Deployment();
     await deployment.serve();
-    const owner = await deployment.reopenTeam('owner', ownerBuild);
+    // An owner with new code seals the group unless a tab with old code is connected.
     const editor = await deployment.reopenTeam('editor', editorBuild);
+    await editor.barrier();
+    const owner = await deployment.reopenTeam('owner', ownerBuild);
     const reader = await deployment.reopenTeam('reader');
     expect(await owner.propose('owner again')).toBe(teamNotes.length + 1);
     expect(await editor.propose('editor again')).toBe(teamNotes.length + 2);
