@@ -49,6 +49,7 @@ export function indexText(path: string, releases: readonly Release[]): string {
     const rules = variable('rules', id);
     imports.push(`import { ${name} as ${rules} } from ${quoted(`./${id}/${file}`)};`);
     const steps = parents.map((parent, i) => {
+      if (parent.sameCommands) return `[${variable('v', parent.id)}, { revertCommand: (command) => command }]`;
       if (parent.conversions === undefined) return `[${variable('v', parent.id)}]`;
       const conversions = variable(`from${i}To`, id);
       imports.push(`import * as ${conversions} from ${quoted(`./${id}/${parent.conversions}`)};`);

@@ -11,6 +11,18 @@ import { aliasOf, digestOfPackage, packageNameOf, type PackageRecord } from './p
 import { Refusal, shown } from './refusal.ts';
 import { readJson } from './saved-files.ts';
 
+/** A release that another one continues. */
+export interface ParentRecord {
+  readonly id: string;
+  /** A file in the folder of the later release. */
+  readonly conversions?: string;
+  /**
+   * Lets new pages send their commands unchanged to this parent, which has no schema, but the same types of commands.
+   * No part of the fingerprint, because only the sender converts a command: a log replays alike with and without it.
+   */
+  readonly sameCommands?: true;
+}
+
 /** The content of `release.json`. */
 export interface ReleaseRecord {
   readonly format: number;
@@ -20,8 +32,8 @@ export interface ReleaseRecord {
   /** The file in the folder, and its export, that define the machine. */
   readonly file: string;
   readonly export: string;
-  /** In the order in which a migration prefers them (C22). `conversions` is a file in the folder. */
-  readonly parents: readonly { readonly id: string; readonly conversions?: string }[];
+  /** In the order in which a migration prefers them (C22). */
+  readonly parents: readonly ParentRecord[];
   /** By the name that the rules imported. */
   readonly packages: Readonly<Record<string, PackageRecord>>;
   /** No part of the fingerprint. Releases of 0.8.0 lack it. */

@@ -15,10 +15,12 @@ import type { Payment } from './payment.ts';
 
 const unit = 1;
 const limit = 5;
+const schema = { '~standard': { version: 1, vendor: 'ledger', validate: (value: unknown) => ({ value }) } };
 
 export const machine = defineMachine({
   name: 'ledger',
   initial: { total: 0, payments: [] as Payment[] },
+  command: schema,
   apply: ({ total, payments }, payment: Payment) => ({
     state: { total: total + payment.euros * unit, payments: [...payments, payment].slice(-limit) },
     result: null,
@@ -31,6 +33,7 @@ const declarations = `export class Table<Key, Value> { private entries: [Key, Va
 export function defineMachine<State, Command>(options: {
   name: string;
   initial: State;
+  command?: object;
   apply(state: State, command: Command): unknown;
 }): { initial: State; validate(command: unknown): Command };
 `;

@@ -95,6 +95,8 @@ test('a new shape in the types needs a release', fullTier, async () => {
   project.edit('src/card.ts', 'text', 'readonly text');
   expect(await project.release()).toMatch(/^src\/board.ts is released as 1001-/);
   project.edit('src/card.ts', ' }', '; done?: boolean }');
+  expect(await project.refusal()).toContain('from `revertCommand`');
+  project.finishStub();
   expect(await project.release()).toMatch(/^Released .*1002-/);
 
   project.edit('src/card.ts', ' }', '; tags: string[] }');
@@ -105,8 +107,7 @@ test('a new shape in the types needs a release', fullTier, async () => {
   await project.refusal();
   const stub = project.read(project.stub);
   expect(stub).toContain('may already have the new shape');
-  expect(stub).toMatch(/^\/\/.*revertCommand/m);
-  expect(stub).not.toMatch(/export.*revertCommand/);
+  expect(stub).toMatch(/function revertCommand.*\n +return undefined;/);
   project.finishStub('return state.map((card) => ({ tags: [], ...card }));');
   project.edit(project.stub, 'return command;', 'return { tags: [], ...command };');
   await project.release();

@@ -50,6 +50,7 @@ const cases: readonly (readonly [string, string, ...string[]])[] = [
   ['Tree', 'Tree2', 'unfit state.isOpen'],
   ['Tree2', 'Tree', 'dropped state.isOpen'],
   ['{ a: any[]; b: unknown }', '{ a: any[]; b: unknown }', 'untyped state.a[]', 'untyped state.b'],
+  ['{ a: object }', '{ a: object }', 'untyped state.a'],
 ];
 
 test('names each field in which two types differ', () => {

@@ -17,12 +17,18 @@ export interface Needs {
   readonly dropped: readonly string[];
   /** Whether only the types show a new shape, so that pages may have written it under the old release. */
   readonly mayBeStored: boolean;
+  /** Whether new pages can write to the old release only through `revertCommand`, which is missing. */
+  readonly lacksRevert: boolean;
 }
 
 /** A stub compiles or runs long before it is right, so only its author can say that it is finished. */
-const unfinished = '// TODO: Complete this file, delete this line, and run `npx flotilla release` again.';
+const unfinished = '// TODO: Complete this file, delete this line, and release again.';
 
 export const isUnfinished = (path: string): boolean => readText(path).includes('TODO: Complete this file');
+
+export const revertNeed: string =
+  'command: neither a `command` schema nor the types show which commands the old rules understand. Return those ' +
+  'from `revertCommand`, or a new page cannot write until its group has upgraded.';
 
 export function describeNeeds({ state, commands, dropped }: Needs): string[] {
   return [
@@ -60,11 +66,19 @@ const repairNote = `// Test this migration before you deploy it, because a later
 // Repairing a wrong migration needs the earlier state: from a backup, or from browsers that had the option
 // \`history: true\` before the upgrade.`;
 
-/** A stub exports no `revertCommand`, because that would switch off the check of the round trip (C23). */
+/** With an old schema, a stub exports no `revertCommand`, because that would switch off the check of the round trip (C23). */
 const revertNote = `// Until its group has upgraded, a new page can send a command only if the old \`command\` schema accepts it, and
-// \`migrateCommand\` gives it back unchanged. Add a function \`revertCommand\` if it must send others too: if
-// \`migrateCommand\` changes values, or the old rules have no schema. It returns the old command, or undefined if there
-// is none. Nothing checks that its result means the same.`;
+// \`migrateCommand\` gives it back unchanged. Add a function \`revertCommand\` if it must send others too. It returns
+// the old command, or undefined if there is none. Nothing checks that its result means the same.`;
+
+/** It begins by holding every command, because an old reducer might ignore a new one, or take its cents for euros. */
+const revertText = (typed: (annotation: string) => string): string => `/**
+ * Converts a new page's command for a group that has not upgraded yet. Return \`command\` if it means the same to the
+ * old rules. Returning undefined makes the command wait until the upgrade, which one old tab can block.
+ */
+export function revertCommand(command${typed('NewCommand')})${typed('OldCommand | undefined')} {
+  return undefined;
+}`;
 
 function typesText(working: WorkingRules, parent: Release): string {
   const from = (path: string): string => quoted(pathFrom(draftFolder(working.folder), path));
@@ -84,7 +98,7 @@ export const draftPath = (working: WorkingRules, parent: Release): string =>
 export function writeDraft(working: WorkingRules, parent: Release, needs: Needs, gaps: readonly Gap[]): void {
   const isTyped = isTypeScript(working.file);
   const typed = (annotation: string): string => (isTyped ? `: ${annotation}` : '');
-  const reasons = [...describeNeeds(needs), ...gaps.map(describeGap)];
+  const reasons = [...describeNeeds(needs), ...gaps.map(describeGap), ...(needs.lacksRevert ? [revertNeed] : [])];
   const accounted = [...new Set(gaps.map(releaseOf))].filter(isId);
   const parts = [
     [unfinished, ...reasons.map((reason) => `// - ${reason}`)].join('\n'),
@@ -100,7 +114,7 @@ export function migrate(state${typed('OldState')})${typed('NewState')} {
 export function migrateCommand(command${typed('OldCommand')})${typed('NewCommand | undefined')} {
   return command;
 }`,
-    revertNote,
+    needs.lacksRevert ? revertText(typed) : revertNote,
   ];
   if (needs.dropped.length > 0) {
     parts.push(`/** The old fields whose data \`migrate\` moves or gives up. */

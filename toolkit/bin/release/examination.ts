@@ -11,13 +11,14 @@ import {
   draftPath,
   type Needs,
   releaseOf,
+  revertNeed,
   unaskedGaps,
   writeDraft,
 } from './draft.ts';
 import type { FrozenFiles } from './frozen-files.ts';
 import type { Gap } from './migration-gaps.ts';
 import { compareInitial, conversionProblems, evaluate, type Evaluated, hasHandwrittenStep } from './run-check.ts';
-import { checkTypes, type TypeFindings } from './type-check.ts';
+import { checkTypes, type TypeCheck, type TypeFindings } from './type-check.ts';
 import type { ViteProject } from './vite-project.ts';
 
 export interface Examination {
@@ -36,10 +37,28 @@ export interface Examination {
   readonly isDryRun: boolean;
 }
 
-const noFindings: TypeFindings = { state: [], commands: [], dropped: [], other: [], untyped: [], errors: [] };
+export interface Examined {
+  /** The warnings, and what could not be checked, in sentences. */
+  readonly remarks: readonly string[];
+  /** The ids of the parents without a schema that can be sent the new commands unchanged. */
+  readonly sameCommands: readonly string[];
+}
+
+type Step = Evaluated['steps'][number];
+
+const noFindings: TypeFindings = {
+  ...{ state: [], commands: [], dropped: [], other: [], untyped: [], errors: [] },
+  hasSameCommands: false,
+};
 const unique = (...lists: readonly (readonly string[])[]): string[] => [...new Set(lists.flat())];
 
-function needsOf({ machine }: Evaluated, step: Evaluated['steps'][number], types: TypeFindings): Needs {
+/** Returns whether nothing decides at run time which commands of a new page the old reducer understands (C23). */
+function lacksRevert({ previous, conversions = {} }: Step): boolean {
+  const { command: schema } = previous.definedBy as { readonly command?: unknown };
+  return schema === undefined && !('revertCommand' in conversions);
+}
+
+function needsOf({ machine }: Evaluated, step: Step, types: TypeFindings): Needs {
   const { previous, conversions = {} } = step;
   const initial = compareInitial(previous.initial, machine.initial);
   const removed: readonly unknown[] = Array.isArray(conversions.removed) ? conversions.removed : [];
@@ -50,6 +69,7 @@ function needsOf({ machine }: Evaluated, step: Evaluated['steps'][number], types
     commands: types.commands,
     dropped: unique(types.dropped, initial.dropped).filter((path) => !removed.includes(path)),
     mayBeStored: unique(types.state, types.commands, types.dropped).some((path) => !inInitial.includes(path)),
+    lacksRevert: lacksRevert(step),
   };
 }
 
@@ -68,11 +88,17 @@ export const uncheckedTypes = (reason: string): string =>
   `Not checked, because ${reason}: the types of the state and the commands. Only the fields of \`initial\` are ` +
   'compared. For any other new shape, such as a field of an item in a list, run `npx flotilla release --draft`.';
 
-/**
- * Returns the warnings, and what could not be checked, in sentences.
- * @throws Refusal if a migration is missing or wrong. It has then written the missing stubs.
- */
-export async function examine(examination: Examination): Promise<string[]> {
+function uncheckedParts(types: TypeCheck): string[] {
+  if ('skipped' in types) return [uncheckedTypes(types.skipped)];
+  const untyped = unique(...types.steps.map((found) => found.untyped));
+  if (untyped.length === 0) return [];
+  return [
+    `Not checked, because the type is any or unknown: ${untyped.join(', ')}. For a new shape there, use --draft.`,
+  ];
+}
+
+/** @throws Refusal if a migration is missing or wrong. It has then written the missing stubs. */
+export async function examine(examination: Examination): Promise<Examined> {
   const { project, working, frozen, parents, drafts, wantsDrafts, isDryRun } = examination;
   const evaluated = await evaluate(project, working, frozen, parents);
   const options = sealedOptions(evaluated.machine.definedBy ?? {});
@@ -80,6 +106,7 @@ export async function examine(examination: Examination): Promise<string[]> {
   const types = await checkTypes(working.folder, frozen, parents);
   const findings = 'steps' in types ? types.steps : [];
 
+  const sameCommands: string[] = [];
   const requests = evaluated.steps.flatMap((step, i) => {
     const parent = parents[i];
     if (parent === undefined) return [];
@@ -94,6 +121,12 @@ export async function examine(examination: Examination): Promise<string[]> {
     } else if (hasHandwrittenStep(step.previous, evaluated.machine)) {
       problems.push(`A release never calls the conversions in ${shown(working.file)}. Move them here.`);
     }
+    if (needs.lacksRevert) {
+      // Equal types are no evidence beside a migration, which can give them another meaning.
+      const hasMigration = draft !== undefined || wantsDrafts || problems.length > 0;
+      if (found.hasSameCommands && !hasMigration) sameCommands.push(parent.id);
+      else problems.push(revertNeed);
+    }
     if (problems.length === 0 && (draft !== undefined || !wantsDrafts)) return [];
 
     const path = shown(draft ?? draftPath(working, parent));
@@ -107,12 +140,5 @@ export async function examine(examination: Examination): Promise<string[]> {
     const heading = `Nothing was released: existing groups need a migration to the rules in ${shown(working.file)}.`;
     throw new Refusal(heading, ...requests, `Then run ${releaseCommand} again.`);
   }
-
-  if ('skipped' in types) return [...warnings, uncheckedTypes(types.skipped)];
-  const untyped = unique(...findings.map((found) => found.untyped));
-  if (untyped.length === 0) return warnings;
-  return [
-    ...warnings,
-    `Not checked, because the type is any or unknown: ${untyped.join(', ')}. For a new shape there, use --draft.`,
-  ];
+  return { remarks: [...warnings, ...uncheckedParts(types)], sameCommands };
 }

@@ -86,6 +86,13 @@ async function linkModules(working: WorkingRules, running: readonly SourceModule
   return linked;
 }
 
+/** Marks the parents that have the same commands. That leaves the fingerprint as it is. */
+export function withSameCommands({ id, record: plain, files }: FrozenFiles, ids: readonly string[]): FrozenFiles {
+  const parents = plain.parents.map((it) => (ids.includes(it.id) ? { ...it, sameCommands: true as const } : it));
+  const record = { ...plain, parents };
+  return { id, record, files: new Map([...files, [recordFile, jsonText(record)]]) };
+}
+
 /** @throws Refusal if the folder of the releases cannot import a package */
 export async function freezeFiles(working: WorkingRules, candidate: Candidate): Promise<FrozenFiles> {
   const { version, adopted, rules, conversions } = candidate;

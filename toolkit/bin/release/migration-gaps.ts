@@ -36,8 +36,10 @@ interface Migration {
   readonly file: string;
 }
 
-function returnsItsArgument(statement: Node): boolean {
+/** Returns whether a statement is a conversion that returns its argument, or one that no stored data passes. */
+function keepsData(statement: Node): boolean {
   const declared = child(statement, 'declaration');
+  if (declared?.type === 'FunctionDeclaration' && nameOf(child(declared, 'id')) === 'revertCommand') return true;
   const body = child(declared, 'body');
   const result = child(body, 'argument');
   if (body?.type !== 'ReturnStatement' || result?.type !== 'Identifier') return false;
@@ -48,7 +50,7 @@ function returnsItsArgument(statement: Node): boolean {
 function migrationFile(conversions: ModuleGraph | undefined): string | undefined {
   if (conversions === undefined) return undefined;
   const { code, path } = conversions.entry;
-  return code.links.length === 0 && code.statements.every(returnsItsArgument) ? undefined : path;
+  return code.links.length === 0 && code.statements.every(keepsData) ? undefined : path;
 }
 
 /** What lies behind the data of each release. */

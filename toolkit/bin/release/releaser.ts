@@ -26,7 +26,7 @@ import {
   writeIndex,
   writeRelease,
 } from './folder-writes.ts';
-import { freezeFiles } from './frozen-files.ts';
+import { freezeFiles, withSameCommands } from './frozen-files.ts';
 import { migrationGaps } from './migration-gaps.ts';
 import { evaluate } from './run-check.ts';
 import type { ViteProject } from './vite-project.ts';
@@ -141,7 +141,7 @@ export class Releaser {
 
     const isDryRun = this.#options.dryRun === true;
     const wantsDrafts = this.#options.draft === true;
-    const remarks = await examine({
+    const { remarks, sameCommands } = await examine({
       project: this.#project,
       working,
       frozen,
@@ -158,7 +158,7 @@ export class Releaser {
       return;
     }
 
-    await writeRelease(folder, frozen);
+    await writeRelease(folder, withSameCommands(frozen, sameCommands));
     const written = await readHistory(folder);
     await writeIndex(folder, written.releases);
     for (const head of written.heads) await this.#removeReleasedDrafts(head);

@@ -64,13 +64,17 @@ type Field<B, K> = B extends unknown ? (K extends keyof B ? B[K] : never) : neve
 /** Where B allows data that A does not describe. */
 export type Grown<A, B, Path extends string> = Unfit<B, A, Path> | Dropped<B, A, Path>;
 
-/** Where T is any or unknown, so that nothing can be compared. */
+/** Where T is any, unknown or an object without fields, so that nothing can be compared. */
 export type Untyped<T, Path extends string, Seen extends unknown[] = []> =
   unknown extends T ? Path : Visited<T, Seen> extends true ? never : UntypedMember<T, Path, [...Seen, T]>;
 type UntypedMember<T, Path extends string, Seen extends unknown[]> =
   T extends Leaf ? never
   : T extends unknown[] ? Untyped<Items<T>, \`\${Path}[]\`, Seen>
+  : [keyof T] extends [never] ? Path
   : { [K in Key<T>]-?: Untyped<T[K], Join<Path, K>, Seen> }[Key<T>];
+
+/** Where A and B differ, or may differ. */
+export type Doubts<A, B, Path extends string> = Grown<A, B, Path> | Grown<B, A, Path> | Untyped<A, Path> | Untyped<B, Path>;
 
 export type StateOf<Machine> = Machine extends { readonly initial: infer State } ? Plain<State> : never;
 export type CommandOf<Machine> = Machine extends { validate(command: unknown): infer Command } ? Plain<Command> : never;

@@ -20,6 +20,8 @@ export interface TypeFindings {
   /** The differences that need no migration, such as a new optional field. */
   readonly other: readonly string[];
   readonly untyped: readonly string[];
+  /** Whether the types of the commands are equal, and have no part such as `any`, which would hide a difference. */
+  readonly hasSameCommands: boolean;
   /** The compiler's messages for the file of conversions. */
   readonly errors: readonly string[];
 }
@@ -49,7 +51,7 @@ function schemaIn(text: string, file: string): string {
 /** Each assignment fails to compile, and its message lists the paths that a comparison has found. */
 function probeText({ record }: FrozenFiles, parents: readonly Release[]): string {
   const lines = [
-    "import type { AcceptedBy, CommandOf, Converted, Dropped, Grown, StateOf, Unfit, Untyped } from './.shapes.ts';",
+    "import type { AcceptedBy, CommandOf, Converted, Doubts, Dropped, Grown, StateOf, Unfit, Untyped } from './.shapes.ts';",
     `import type { ${record.export} as next, flotillaSchema } from ${quoted(`./${record.file}`)};`,
     'type State = StateOf<typeof next>;',
     'type Command = CommandOf<typeof next>;',
@@ -65,6 +67,7 @@ function probeText({ record }: FrozenFiles, parents: readonly Release[]): string
       dropped: `Dropped<${old}, State, 'state'>`,
       other: `Grown<${old}, State, 'state'> | Grown<${oldCommand}, Command, 'command'> | Dropped<${oldCommand}, Command, 'command'>`,
       untyped: `Untyped<${old}, 'state'> | Untyped<State, 'state'>`,
+      doubts: `Doubts<${oldCommand}, Command, 'command'>`,
     };
     lines.push(
       `import type { ${parent.export} as old${i} } from ${quoted(`../${parent.id}/${parent.file}`)};`,
@@ -115,7 +118,8 @@ export async function checkTypes(folder: string, frozen: FrozenFiles, parents: r
   const failure = messages.find(
     (message) => /^(\.(probe|shapes)\.ts|tsconfig|error)/.test(message) && !isResult(message),
   );
-  const hasRun = (i: number): boolean => results.includes(`<<state${i} >>`) && results.includes(`<<dropped${i} >>`);
+  const hasRun = (i: number): boolean =>
+    ['state', 'dropped', 'doubts'].every((name) => results.includes(`<<${name}${i} >>`));
   if (failure !== undefined || !parents.every((_, i) => hasRun(i))) {
     return { skipped: `TypeScript could not compare them (${(failure ?? stderr).trim().split('\n')[0]})` };
   }
@@ -132,6 +136,7 @@ export async function checkTypes(folder: string, frozen: FrozenFiles, parents: r
       dropped: paths('dropped'),
       other: paths('other'),
       untyped: paths('untyped'),
+      hasSameCommands: paths('doubts').length === 0,
       errors,
     };
   });
