@@ -6,7 +6,6 @@ import { notesBy } from './server-groups.ts';
 import { unsealed } from './unsealed.ts';
 import { builds, mixedPairs, openHost } from './virtual-hosts.ts';
 
-const options = { compression: true, autopilot: false, snapshots: { trailingEntries: 0, newcomersSkipLog: false } };
 const text = 'x'.repeat(50_000);
 
 beforeEach(() => {
@@ -15,9 +14,12 @@ beforeEach(() => {
   onTestFinished(() => void vi.unstubAllGlobals());
 });
 
-test.each(mixedPairs)(
+test.each([...mixedPairs, ['today', 'today'] as const])(
   'a leader of %s and a follower of %s exchange compressed snapshots and batches',
   async (first, second) => {
+    // A follower of the release asks to join before it offers compression, so an immediate snapshot is uncompressed.
+    const snapshots = { trailingEntries: 0, ...(second !== 'today' && { newcomersSkipLog: false }) };
+    const options = { compression: true, autopilot: false, snapshots };
     const tabs = new Tabs();
     const ofLeader = builds[first];
     const ofFollower = builds[second];
