@@ -112,8 +112,21 @@ export function storedReason(cause: unknown): Uint8Array {
  */
 export function userMessageOf(reason: string, cause: unknown): string {
   const isProgrammingError = fixedReasons.some(([kind, text]) => cause instanceof kind || reason === text);
-  const text = cause instanceof Error ? cause.message : reason.replace(/^\w*Error(: |$)/, '');
-  return isProgrammingError || text === '' ? 'the app could not complete this action' : text;
+  const text = messageOf(cause) ?? reason.replace(/^\w*Error(: |$)/, '');
+  return isProgrammingError || notASentence.test(text) ? 'the app could not complete this action' : text;
+}
+
+/** Matches what `String` returns for a value that has no text of its own. */
+const notASentence = /^(|undefined|null|(\[object \w+\],?)+|the machine threw a value that .*)$/;
+
+/** Returns the message of an error, or of a plain object that was thrown like one. */
+function messageOf(cause: unknown): string | null {
+  try {
+    const { message } = cause as { readonly message?: unknown };
+    return typeof message === 'string' ? message : null;
+  } catch {
+    return null;
+  }
 }
 
 export function readRejection(value: Uint8Array): Extract<CommandOutcome<never>, { readonly kind: 'rejected' }> {

@@ -125,3 +125,27 @@ test('a component shows a refusal until the conflicting command is withdrawn', a
   expect(shown).toEqual(['Saving']);
   await step(() => root.unmount());
 });
+
+const general = 'the app could not complete this action';
+
+test.each([
+  [{ message: 'Not enough gold.', missing: 3 }, 'Not enough gold.'],
+  ['Not enough gold.', 'Not enough gold.'],
+  [{ missing: 3 }, general],
+  [{ message: { missing: 3 } }, general],
+  [[{}, {}], general],
+  [Object.create(null), general],
+  [new Error('[object Object]'), general],
+  [null, general],
+  [undefined, general],
+])('a reducer that throws %o tells its user "%s"', async (thrown: unknown, userMessage) => {
+  const apply = (): never => {
+    throw thrown;
+  };
+  const { cluster, bob, propose } = await open({
+    machine: defineMachine<readonly string[], string, number>({ ...definition, apply }),
+  });
+  const call = propose('a');
+  expect(bob.group.predict(call)).toMatchObject({ error: { userMessage } });
+  await expect(cluster.wait(call)).rejects.toMatchObject({ code: 'REJECTED', userMessage });
+});
