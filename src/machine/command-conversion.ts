@@ -49,6 +49,7 @@ export function convertPayload(
     const isSame = body === payload.body && payload.version === running;
     return isSame ? bytes : encodePayload({ kind: 'command', version: running, body });
   } catch (cause) {
+    if (cause instanceof RaftError && cause.code === 'TOO_LARGE') return cause;
     return notConvertible(payload.version, running, cause);
   }
 }

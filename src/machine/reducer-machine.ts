@@ -21,6 +21,7 @@ import { guardBytes, repaired, transferCount } from './byte-guard.ts';
 import { chain, type Conversion, toConversion } from './command-conversion.ts';
 import { isExhaustion } from './committed-command.ts';
 import { migrationFailed, releaseRequired } from './group-version.ts';
+import { checkExpandedSize, checkSchemaInput, maxCommandBytes } from './expanded-size.ts';
 import { runCommand, runMigration } from './guarded-rules.ts';
 import {
   validateMay,
@@ -191,12 +192,18 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
 
   dueIn(state: State, version: number): Due<Uint8Array> | null {
     const due = this.inRegion(() => guardBytes(state, (intact) => this.#options.due?.(intact, version)));
-    const encoded = (): Due<Uint8Array> | null => encodeDue<unknown>(due, (command) => this.encode(command));
+    const encoded = (): Due<Uint8Array> | null =>
+      encodeDue<unknown>(due, (command) => this.#encodeValid(this.#parse(command)));
     // Every member runs the schema on this command before it has an entry, so the clock shows its due time.
     return due && this.#isPinned ? withPins({ index: 0, term: 0, wallTime: due.at }, encoded) : encoded();
   }
 
   validate(command: unknown): Command {
+    if (this.#options.command !== undefined) checkSchemaInput(command, 'the command');
+    return this.#parse(command);
+  }
+
+  #parse(command: unknown): Command {
     const { command: schema } = this.#options;
     if (schema === undefined) return command as Command;
     return this.inRegion(() => {
@@ -210,6 +217,12 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
 
   encode(command: unknown): Uint8Array {
     const valid = this.validate(command);
+    checkExpandedSize(valid, maxCommandBytes, 'the command');
+    return this.#encodeValid(valid);
+  }
+
+  /** Has no limit of bytes, because a scheduled command is not sent. */
+  #encodeValid(valid: Command): Uint8Array {
     checkAtSender(this.#options.command, valid);
     return encodeBounded(valid);
   }

@@ -3,6 +3,7 @@ import type { RaftOptions } from '../core/options.ts';
 import { type HistoryLimits, defaultHistoryLimits } from './commands/command-history.ts';
 import { type SnapshotOptions, defaultSnapshotOptions } from './snapshots/snapshot-options.ts';
 import { RaftError } from '../errors.ts';
+import { maxCommandBytes } from '../machine/expanded-size.ts';
 import type { VoterPolicy } from '../transport/messages.ts';
 
 export type { VoterPolicy };
@@ -17,7 +18,7 @@ export interface ProposalLimits {
 export const defaultProposalLimits: ProposalLimits = {
   maxPending: 10_000,
   maxPendingBytes: 16 * 1024 * 1024,
-  maxCommandBytes: 1024 * 1024,
+  maxCommandBytes,
 };
 
 /** The room for one access-control operation, in bytes. */
