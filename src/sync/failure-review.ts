@@ -8,18 +8,10 @@ import type { RaftError } from '../errors.ts';
 import type { Failure } from '../host/failure-source.ts';
 import type { ProposalHandle } from '../member/commands/proposal.ts';
 import type { KeptRow } from '../storage/kept-table.ts';
+import { needsUpgrade } from './awaited-upgrade.ts';
 import type { SyncContext } from './context.ts';
 import type { KeptList } from './kept-list.ts';
-import {
-  asFailed,
-  commandOf,
-  describeRow,
-  errorOf,
-  needsUpgrade,
-  ownRules,
-  stamped,
-  waitingReview,
-} from './kept-rows.ts';
+import { asFailed, commandOf, describeRow, errorOf, ownRules, stamped, waitingReview } from './kept-rows.ts';
 
 /** How long a row is left to the tab whose command has failed. Only that tab has the original error. */
 const ownTabFirstMs = 1000;
@@ -158,7 +150,8 @@ export class FailureReview {
     const error = own?.error ?? errorOf(row);
     const mayWait = own ? this.#maySendLater(own.proposal) : row.mayAwait === ownRules(context);
     const readable = mayWait ? commandOf(context, row) : null;
-    const waits = readable !== null && needsUpgrade(context, readable.command, error, own?.wasBehind ?? true);
+    const waits =
+      readable !== null && needsUpgrade(context, this.#list, readable.command, error, own?.wasBehind ?? true);
     if (!waits) return asFailed(context, row, error);
     return { ...stamped(context, row), review: waitingReview(context, describeRow(context, row)) };
   }

@@ -130,22 +130,6 @@ export function isSafeToRetry(context: SyncContext, row: KeptRow): boolean {
   return canRebuild(context, row) || commandOf(context, row) !== null;
 }
 
-/**
- * Whether only the group's earlier rules are to blame for a refusal.
- * @param wasBehind whether those rules were in force at the refusal. The upgrade may have happened since.
- */
-export function needsUpgrade(context: SyncContext, command: unknown, { code }: RaftError, wasBehind = false): boolean {
-  const { group, host } = context;
-  if (code !== 'REJECTED' && code !== 'VERSION_NOT_IN_FORCE') return false;
-  if (blockingError(context) !== null || !host.isOwnSite()) return false;
-  const isBehind = group.versions.pendingUpgrade !== null;
-  if (!isBehind && !wasBehind) return false;
-  const upgraded = host.preview(command, isBehind ? 'upgraded' : 'in-force');
-  if (code === 'VERSION_NOT_IN_FORCE') return !(upgraded instanceof RaftError);
-  // If the earlier rules accept it by now too, it has lost a conflict, and must not be sent days later.
-  return upgraded === 'applied' && (!isBehind || host.preview(command, 'in-force') !== 'applied');
-}
-
 /** Whether the application finds a change in the committed state. */
 export function isInState(context: SyncContext, command: unknown, text = ''): boolean {
   if (blockingError(context) !== null) return false;

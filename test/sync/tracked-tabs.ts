@@ -46,12 +46,15 @@ export const firstRules: Rules = defineMachine({
   },
 });
 
-/** Admits dogs, which the first rules refuse, and robots, which they cannot even express. */
+/** Admits dogs, which the first rules refuse, and robots, which they cannot even express. One can be the host. */
 export const secondRules: Rules = defineMachine({
   name: 'guests',
   version: 2,
   initial,
-  apply,
+  apply(state: Guests, command: string) {
+    if (command.endsWith(' host') && state.names.includes(command)) throw new Error('there is a host');
+    return apply(state, command);
+  },
   previous: firstRules,
   migrate: (state) => state,
   migrateCommand: (command) => command,

@@ -28,10 +28,42 @@ describe('a change that needs the new rules', () => {
     expect(names()).toEqual(['Ann', 'dog 2', 'dog 1', 'robot']);
   });
 
+  test.each(['robot host', 'dog host'])('is never shown, and cannot be made twice: %s', async (name) => {
+    const first = await world.open({ rules });
+    expect(first.sync.submit(name)).toEqual({});
+    expect(first.group.optimistic.names).toEqual([]);
+    expect(first.sync.submit(name).error?.code).toBe('REJECTED');
+    await world.untilListed(first, name);
+    const tab = await world.reload(first, { rules });
+    await world.untilListed(tab, name);
+    expect(tab.sync.submit(name).error?.code).toBe('REJECTED');
+    await world.reloadOrganizer(rules);
+    await world.time.until(() => listed(tab).length === 0 && names().length > 0, 'the waiting change');
+    expect(names()).toEqual([name]);
+  });
+
+  test.each(['Try again', 'Try all again'])('is not shown after "%s" either', async (label) => {
+    const tab = await world.open({ rules });
+    const robots = Array.from({ length: label === 'Try again' ? 1 : 6 }, (_, i) => `robot ${i}`);
+    for (const name of robots) tab.sync.submit(name, { expiresInMs: 60_000 });
+    const offering = () =>
+      tab.sync.getSnapshot().notices.find(({ actions }) => actions.some((action) => action.label === label));
+    await world.time.until(() => offering() !== undefined && tab.group.pending.length === 0, 'the refusals');
+    await world.time.pass(100);
+    await world.time.outcome(press(offering(), label));
+    expect(tab.group.optimistic.names).toEqual([]);
+    await world.reloadOrganizer(rules);
+    await world.time.until(() => names().length === robots.length, 'the waiting changes');
+    expect(names()).toEqual(robots);
+  });
+
   test('still waits if its tab ends between the refusal and the review', async () => {
     world.diskMs = 200;
     const first = await world.open({ rules, outbox: true });
+    // The change is proposed only if it is not known to wait.
+    first.page.siteHost = 'preview.example';
     first.sync.submit('robot');
+    first.page.siteHost = null;
     first.group.propose('robot, told').catch(() => undefined);
     while ((await world.storedRows()).length < 2) await world.time.pass(50);
     expect((await world.storedRows()).map(({ review }) => review)).toEqual([undefined, undefined]);

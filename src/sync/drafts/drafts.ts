@@ -164,7 +164,7 @@ class FieldDrafts implements Drafts {
       return;
     }
     const command = this.#commandOf(draft) ?? undefined;
-    const verdict = command === undefined ? 'unknown' : this.#context.host.preview(command, 'in-force');
+    const verdict = command === undefined ? 'unknown' : this.#context.host.preview(command);
     this.#keep(draft, command, verdict instanceof RaftError ? verdict : fieldIsGone());
   }
 
