@@ -1,9 +1,11 @@
-/** Runs the guides' recipes for ids, dates and random numbers, as they are printed. */
+/** Runs the guides' recipes for ids, dates, random numbers and games, as they are printed. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { Group, MachineDefinition } from 'flotilla';
+import type { Group, MachineDefinition, Submitted } from 'flotilla';
 import { openCluster } from 'flotilla/testing';
 import { DateTime, Settings } from 'luxon';
+import { createElement, type FunctionComponent } from 'react';
+import { renderToStaticMarkup } from 'react-dom/server';
 import { assert, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { utcRegion, withRegion } from '../src/machine/region.ts';
 
@@ -18,9 +20,16 @@ async function recipe(guide: string, name: string): Promise<unknown> {
   return import(/* @vite-ignore */ file);
 }
 
-interface Dice {
-  readonly players: readonly { readonly hash?: string; readonly secret?: string }[];
-  readonly die: number | null;
+interface Match {
+  readonly game: { readonly turn: number; readonly die: number | null; readonly pieces: readonly number[] };
+  readonly players: readonly { readonly id: string; readonly hash: string }[];
+  readonly loser: string | null;
+}
+
+interface Race extends Match {
+  join(): Submitted<null>;
+  roll(): Submitted<null>;
+  move(piece: number): Submitted<null>;
 }
 
 const { list } = (await recipe('state-machines.md', 'list')) as {
@@ -37,9 +46,10 @@ const weekends = (await recipe('determinism.md', 'isWeekendInLuxon')) as {
   isWeekendInDayjs: (at: number) => boolean;
   isWeekendInLuxon: (at: number) => boolean;
 };
-const { dice, takePart } = (await recipe('recipes.md', 'dice')) as {
-  dice: MachineDefinition<Dice, object, null>;
-  takePart: (group: Group<Dice, object, null>, onError: (error: unknown) => void) => () => void;
+const { race, useRace, GroupProvider } = (await recipe('recipes.md', 'race')) as {
+  race: MachineDefinition<Match, object, null>;
+  useRace: () => Race;
+  GroupProvider: FunctionComponent<{ group: Group<Match, object, null> }>;
 };
 
 async function open<State, Command>(machine: MachineDefinition<State, Command, null>, seed = 1) {
@@ -74,70 +84,84 @@ test('games with the same log positions get different, complete decks', async ()
   expect(decks.size).toBe(3);
 });
 
-/** Opens a game in which Ann and Bob play, and Eve watches. */
-async function openTable() {
+/** Returns what the recipe's hook gives to a page that renders now. */
+function pageOf({ group }: { readonly group: Group<Match, object, null> }): Race {
+  const rendered: Race[] = [];
+  const Page = (): null => (rendered.push(useRace()), null);
+  renderToStaticMarkup(createElement(GroupProvider, { group }, createElement(Page)));
+  return rendered[0] ?? expect.unreachable();
+}
+
+/** Opens a hosted game in which Ann and Bob play, and Eve watches. */
+async function openRace() {
   // Node 20 has no `localStorage`.
   const stored = new Map<string, string>();
   vi.stubGlobal('localStorage', {
     getItem: (key: string) => stored.get(key) ?? null,
     setItem: (key: string, value: string) => stored.set(key, value),
-    removeItem: (key: string) => stored.delete(key),
   });
   onTestFinished(() => void vi.unstubAllGlobals());
-  const { cluster, ann, bob, eve } = await open(dice);
-  for (const player of [ann, bob]) await player.propose({ op: 'join' });
-  return { cluster, ann, bob, eve, onError: vi.fn<(error: unknown) => void>() };
+  const cluster = await openCluster({ machine: race, members: 3, hosted: true, outbox: true });
+  onTestFinished(() => cluster.close());
+  const [ann, bob, eve] = cluster.members;
+  assert(ann && bob && eve);
+  async function saved({ error, proposed }: Submitted<null>): Promise<void> {
+    assert(proposed, error?.message);
+    await cluster.wait(proposed);
+    await cluster.advance(1000);
+  }
+  for (const player of [ann, bob]) await saved(pageOf(player).join());
+  return { cluster, ann, bob, eve, saved };
 }
 
-describe('the fair roll', () => {
-  test('gives every face, and none in the optimistic state, also if a player answers twice', async () => {
-    const { cluster, ann, bob, eve, onError } = await openTable();
-    for (const { group } of [ann, bob, bob, eve]) takePart(group, onError);
+describe('the turn-based game', () => {
+  test('gives every face, shows the final one at once, and moves by it', async () => {
+    const { ann, bob, eve, saved } = await openRace();
     const faces = new Set<number | null>();
-    for (let count = 0; count < 200 && faces.size < 6; count++) {
-      const rolled = bob.group.propose({ op: 'roll' });
-      expect(bob.group.optimistic.die).toBeNull();
-      await cluster.wait(rolled);
-      await cluster.advance(2000);
-      faces.add((await eve.read()).die);
+    const pieces = [0, 0, 0, 0];
+    for (let turn = 0; turn < 200 && faces.size < 6; turn++) {
+      const player = turn % 2 === 0 ? ann : bob;
+      const rolled = pageOf(player).roll();
+      const { die } = pageOf(player).game;
+      await saved(rolled);
+      expect(eve.group.state.game.die).toBe(die);
+      faces.add(die);
+      await saved(pageOf(player).move(1));
+      const piece = 2 * (turn % 2) + 1;
+      pieces[piece] = (pieces[piece] ?? 0) + (die ?? 0);
     }
     expect(faces).toEqual(new Set([1, 2, 3, 4, 5, 6]));
-    expect(onError).not.toHaveBeenCalled();
+    expect(eve.group.state.game.pieces).toEqual(pieces);
   });
 
-  test('keeps a secret until all have committed, and reveals it after a reload', async () => {
-    const { cluster, ann, bob, onError } = await openTable();
-    takePart(ann.group, onError);
-    await ann.propose({ op: 'roll' });
-    await cluster.advance(2000);
-    const [waiting] = (await bob.read()).players;
-    expect(waiting).toHaveProperty('hash');
-    expect(waiting).not.toHaveProperty('secret');
-    await ann.reload();
-    for (const { group } of [ann, bob]) takePart(group, onError);
-    await cluster.advance(10_000);
-    expect((await bob.read()).die).not.toBeNull();
-    expect(onError).not.toHaveBeenCalled();
+  test("refuses a move that was made offline, and arrives in its player's next turn", async () => {
+    const { cluster, ann, bob, saved } = await openRace();
+    await saved(pageOf(ann).roll());
+    const outage = await ann.offline();
+    const { proposed } = pageOf(ann).move(0);
+    assert(proposed);
+    await cluster.advance(65_000);
+    await saved(pageOf(bob).roll());
+    await saved(pageOf(bob).move(0));
+    await outage.undo();
+    await expect(cluster.wait(proposed)).rejects.toThrow('That turn is over.');
+    expect(ann.group.state.game).toMatchObject({ turn: 2, pieces: [0, 0, expect.any(Number), 0] });
+    await saved(pageOf(ann).roll());
   });
 
-  test("gives a player who has seen the other's secret no way to change the roll", async () => {
-    const { cluster, ann, bob, eve, onError } = await openTable();
-    takePart(ann.group, onError);
-    await ann.propose({ op: 'roll' });
-    await cluster.advance(2000);
-    const copied = (await bob.read()).players[0]?.hash;
-    await bob.propose({ op: 'commit', round: 0, value: 'late' });
-    await bob.propose({ op: 'commit', round: 1, value: copied });
-    await cluster.advance(2000);
-    const seen = await bob.read();
-    expect(seen.players[1]?.hash).toBe(copied);
-    const reveal = { op: 'reveal', round: 1, value: seen.players[0]?.secret };
-    await expect(bob.propose(reveal)).rejects.toThrow('not your secret');
-    await expect(bob.propose({ op: 'roll' })).rejects.toThrow('Wait for the other players');
-    await expect(eve.propose({ op: 'join' })).rejects.toThrow('full');
-    await expect(eve.propose(reveal)).rejects.toThrow('not playing');
-    await bob.propose({ op: 'commit', round: 1, value: 'another' });
-    expect(await bob.read()).toEqual(seen);
+  test('gives no second roll, no other secret, and no turn to another user', async () => {
+    const { cluster, ann, bob, eve, saved } = await openRace();
+    expect(pageOf(eve).join().error?.userMessage).toBe('There is no seat for you.');
+    expect(pageOf(bob).roll().error?.userMessage).toBe('It is not your turn.');
+    expect(pageOf(ann).move(0).error?.userMessage).toBe('Roll once, and then move.');
+    await expect(bob.propose({ type: 'timeout' })).rejects.toThrow('Only the clock');
+    await expect(ann.propose({ type: 'roll', turn: 0, secret: 'six', hash: '' })).rejects.toThrow('in the browser');
+    await saved(pageOf(ann).roll());
+    expect(pageOf(ann).roll().error?.userMessage).toBe('Roll once, and then move.');
+    await saved(pageOf(ann).move(0));
+    await cluster.advance(65_000);
+    expect(eve.group.state.loser).toBe(bob.group.me?.id);
+    expect(pageOf(bob).roll().error?.userMessage).toBe('The game is not running.');
   });
 });
 
