@@ -41,7 +41,7 @@ const buttons = cards.map((card) => {
 });
 element('cards').append(...buttons);
 element('take-over').onclick = () => send({ op: 'take-over', from: group.state.host });
-element('reveal').onclick = () => send({ op: 'reveal' });
+element('reveal').onclick = () => send({ op: 'reveal', round: group.state.round?.number ?? 0 });
 element('start').onsubmit = (event) => {
   event.preventDefault();
   void send({ op: 'start', story: input('next-story').value, seconds: input('seconds').valueAsNumber });

@@ -54,7 +54,7 @@ export function Table({ board, me, users, round, status, problem, propose }: Tab
             key={card}
             className="card"
             aria-pressed={votes[me.id] === card}
-            onClick={() => propose?.({ op: 'vote', card })}
+            onClick={() => propose?.({ op: 'vote', round: round.number, card })}
           >
             {card}
           </button>
@@ -69,7 +69,7 @@ export function Table({ board, me, users, round, status, problem, propose }: Tab
               type="button"
               className="primary"
               disabled={isRevealed || !(me.id in votes)}
-              onClick={() => propose?.({ op: 'reveal' })}
+              onClick={() => propose?.({ op: 'reveal', round: round.number })}
             >
               Reveal
             </button>
