@@ -59,6 +59,17 @@ describe('the rules', () => {
   });
 });
 
+test('without a configuration of Vite, each suggested command names the file', async () => {
+  const { project } = await released();
+  project.remove('vite.config.mjs');
+  expect(await project.refusal()).toContain('name the file of your machine');
+  project.set('limit', 6);
+  expect(await project.refusal({ check: true }, project.file)).toContain('Run `npx flotilla release src/rules.ts` on');
+  expect(await project.release({}, project.file)).toContain('run `npx flotilla release src/rules.ts --draft`');
+  project.remove('releases/index.ts');
+  expect(await project.refusal({ checkFolder: project.at('releases') })).toContain('release MACHINE_FILE`');
+});
+
 describe('a migration', () => {
   test.each([
     ['a new field', 'total: 0,', 'total: 0, debt: 0,', 'state.debt: a stored state does not fit'],

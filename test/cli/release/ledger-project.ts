@@ -75,8 +75,8 @@ export class LedgerProject extends FrozenProject {
   }
 
   /** Runs the command, which must refuse, and returns its reason. */
-  async refusal(options?: CommandOptions): Promise<string> {
-    const outcome = await this.release(options).catch((error: unknown) => error);
+  async refusal(options?: CommandOptions, file?: string): Promise<string> {
+    const outcome = await this.release(options, file).catch((error: unknown) => error);
     expect(outcome).toBeInstanceOf(Refusal);
     return String(outcome);
   }

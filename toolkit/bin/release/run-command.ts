@@ -1,10 +1,17 @@
 /** Runs `flotilla release` for each machine of a project, and prints the outcome. */
+import { readdirSync } from 'node:fs';
 import { writeLines } from '../../../signaling-server/operations/output.ts';
 import { isOnBuildHost, isSet } from '../../../src/vite/releases/build-kind.ts';
 import { checkFolder } from '../../../src/vite/releases/check.ts';
 import { commitState, isShallow } from '../../../src/vite/releases/git.ts';
 import { InstalledPackages } from '../../../src/vite/releases/packages.ts';
 import { Refusal, releaseCommand, shown } from '../../../src/vite/releases/refusal.ts';
+import {
+  completeRefusal,
+  isDefaultConfig,
+  selectionOf,
+  withSelection,
+} from '../../../src/vite/releases/suggested-command.ts';
 import { realPath, type WorkingRules } from '../../../src/vite/releases/working-rules.ts';
 import { adoptionEdits } from './adoption-edits.ts';
 import { type ReleaseOptions, Releaser, type Say } from './releaser.ts';
@@ -52,21 +59,30 @@ async function runFor(project: ViteProject, working: WorkingRules, options: Comm
   if (!options.dryRun) remindToCommit(working.folder, say);
 }
 
+async function runForFolder(folder: string, say: Say): Promise<void> {
+  const checked = await checkFolder(folder, new InstalledPackages());
+  if (checked === null) throw noRelease(folder);
+  say(`${shown(checked.index)} runs the release ${checked.head.id}, unedited and with its packages.`);
+}
+
 /**
  * Runs the command in the current directory.
  * @throws Refusal
  */
 export async function release(file: string | undefined, options: CommandOptions, say: Say): Promise<void> {
   if (options.checkFolder !== undefined) {
-    const folder = realPath(options.checkFolder);
-    const checked = await checkFolder(folder, new InstalledPackages());
-    if (checked === null) throw noRelease(folder);
-    say(`${shown(checked.index)} runs the release ${checked.head.id}, unedited and with its packages.`);
+    // A folder does not know its working file.
+    const selection = readdirSync(process.cwd()).some(isDefaultConfig) ? [] : [file ?? 'MACHINE_FILE'];
+    await runForFolder(realPath(options.checkFolder), say).catch(completeRefusal(selection));
     return;
   }
   const project = await ViteProject.open(options.config);
   try {
-    for (const working of project.machines(file, options)) await runFor(project, working, options, say);
+    for (const working of project.machines(file, options)) {
+      const selection = selectionOf(project.config, working);
+      const sayComplete: Say = (...lines) => say(...lines.map((line) => withSelection(line, selection)));
+      await runFor(project, working, options, sayComplete).catch(completeRefusal(selection));
+    }
   } finally {
     await project.close();
   }

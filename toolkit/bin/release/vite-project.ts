@@ -90,6 +90,12 @@ export class ViteProject {
       return [this.#rulesOf({ ...defaultSettings, file: path, export: name ?? guessExport(path) })];
     }
     const example = path === null ? 'src/machine.ts' : pathFrom(this.config.root, path);
+    if (this.config.configFile === undefined) {
+      throw new Refusal(
+        `Without a configuration of Vite, name the file of your machine, as in: npx flotilla release ${example}`,
+        'If the machine is already deployed, add --adopt to the first call.',
+      );
+    }
     throw new Refusal(
       `The configuration of Vite has no plugin \`releases\` for ${file ?? 'a machine'}.`,
       `If the machine is already deployed, run: npx flotilla release --adopt ${file ?? example}`,
