@@ -38,6 +38,11 @@ function roughDuration(milliseconds: number): string {
   return hours < 48 ? `${hours} hours` : `${Math.round(hours / 24)} days`;
 }
 
+function invitees(role: string): string {
+  if (role === 'editor') return 'people who can make changes';
+  return role === 'reader' ? 'people who can only view' : `people with the role “${role}”`;
+}
+
 const memberCalled = (name: string): string => name || 'another member';
 
 /** A user who has opened an invite in a second browser usually gives her name again. */
@@ -292,7 +297,7 @@ function englishTexts(noun: string): AllTexts {
     keepBrowsers: 'Keep access',
     browserConnected: 'A browser that has just connected was not removed.',
 
-    newInvite: (role) => `Share this new link to invite people with the role “${role}”.`,
+    newInvite: (role) => `Share this new link to invite ${invitees(role)}.`,
     invitesEnded: `The invite links of this ${noun} have stopped working. Ask an owner to share new ones.`,
     noInvite: `This browser has no working link for inviting people to this ${noun}.`,
     createInvite: 'Create a link to share',

@@ -78,8 +78,8 @@ export interface Reloads {
 
 /** How a user takes a link or a file out of a page. */
 export interface LinkOutlets {
-  /** Returns the page's address with a link's fragment. */
-  addressOf(link: string): string;
+  /** Returns `address`, or else the page's, with a link's fragment. */
+  addressOf(link: string, address?: string): string;
   copy(address: string): Promise<void>;
   /** Resolves with false if the user cancels. Absent without the Web Share API. */
   readonly share?: (address: string) => Promise<boolean>;

@@ -47,6 +47,7 @@ export function validateSyncOptions(given: SomeOptions): SomeOptions {
     upgrade: flag,
     people: flag,
     offerLinks: flag,
+    linkAddress: validateFunction,
   });
   return validate(given);
 }

@@ -98,6 +98,25 @@ describe('a replacement in the panel', () => {
     expect(await club.admits(old, ann, club.tab(2))).toBe(false);
   });
 
+  test('hands an owner one unlimited invite for each role, in plain words', async () => {
+    const club = await LinkClub.open();
+    const ann = club.tab(0);
+    const { invites } = ann.group;
+    await club.cluster.wait(invites.create({ role: 'editor' }));
+    await club.cluster.wait(invites.create({ role: 'judge' }));
+    await ann.saveLink();
+    await ann.saveLink('Replace my link');
+    const shown = (): unknown[] =>
+      ann.notices.filter(({ id }) => id.startsWith('invite ')).map(({ text, quote }) => [text, quote]);
+    expect(shown()).toEqual([
+      ['Share this new link to invite people who can only view.', invites.linkFor('reader')],
+      ['Share this new link to invite people who can make changes.', invites.linkFor('editor')],
+      ['Share this new link to invite people with the role “judge”.', invites.linkFor('judge')],
+    ]);
+    for (let left = 3; left > 0; left--) await ann.press('OK');
+    expect(shown()).toEqual([]);
+  });
+
   test('is reported if a recovery ends the new link and leaves the old one, until she opens that', async () => {
     const club = await LinkClub.open({ outbox: false });
     const [ann, ben, cy] = [club.tab(0), club.tab(1), club.tab(2)];

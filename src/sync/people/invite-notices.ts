@@ -11,8 +11,9 @@ import { ShownLink } from './shown-link.ts';
 
 const isForPeople = ({ isForDevice, role }: Invite): boolean => !isForDevice && role !== 'server';
 
-const isShared = (invite: Invite): boolean =>
-  isForPeople(invite) && invite.role !== 'owner' && invite.uses === null && invite.until === null;
+const isUnlimited = ({ uses, until }: Invite): boolean => uses === null && until === null;
+
+const isShared = (invite: Invite): boolean => isForPeople(invite) && invite.role !== 'owner' && isUnlimited(invite);
 
 /** Only the start of access control creates invites without a creator. */
 const isOldOwnerLink = ({ role, by, endedBy }: Invite): boolean => role === 'owner' && by === null && endedBy === null;
@@ -46,8 +47,12 @@ export class InviteNotices {
       const ok = context.action(texts.ok, () => (this.#hasUnreplaced = false));
       return [{ id: 'invites-ended', kind: 'people', text: texts.invitesEnded, actions: [ok] }];
     }
-    return group.invites.list.flatMap(({ id, role, link, endedBy }) => {
-      if (link === null || endedBy !== null) return [];
+    const held = group.invites.list.filter(({ link, endedBy }) => link !== null && endedBy === null);
+    // Unlimited links for one role all do the same, so she needs only the newest.
+    const newest = new Map(held.filter(isUnlimited).map(({ role, id }) => [role, id]));
+    return held.flatMap((invite) => {
+      const { id, role, link } = invite;
+      if (link === null || (isUnlimited(invite) && id !== newest.get(role))) return [];
       const ok = context.action(texts.ok, () => this.#shown.delete(link));
       return this.#shown.get(link)?.notice(`invite ${id}`, texts.newInvite(role), ok) ?? [];
     });

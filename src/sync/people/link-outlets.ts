@@ -15,7 +15,7 @@ async function share(url: string): Promise<boolean> {
 
 export function pageOutlets(clock: Clock): LinkOutlets {
   return {
-    addressOf: (link) => inviteLink(link),
+    addressOf: inviteLink,
     copy: (address) => navigator.clipboard.writeText(address),
     ...(typeof navigator !== 'undefined' && 'share' in navigator && { share }),
     download(name, content) {

@@ -4,6 +4,14 @@ import type { NoticeAction, SyncNotice } from '../types.ts';
 
 type Way = 'copy' | 'share' | 'download';
 
+/** A personal link is shown only once, so a mistake in `linkAddress` must not lose it. */
+function addressOf(context: SyncContext, link: string): string {
+  const { environment, options, group } = context;
+  const { outlets } = environment;
+  if (outlets === undefined) return link;
+  return context.guarded(() => outlets.addressOf(link, options.linkAddress?.(group.id))) ?? outlets.addressOf(link);
+}
+
 export class ShownLink {
   readonly #context: SyncContext;
   readonly #address: string;
@@ -12,7 +20,7 @@ export class ShownLink {
 
   constructor(context: SyncContext, link: string, kind: 'personal' | 'invite') {
     this.#context = context;
-    this.#address = context.environment.outlets?.addressOf(link) ?? link;
+    this.#address = addressOf(context, link);
     this.#kind = kind;
   }
 
