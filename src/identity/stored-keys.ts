@@ -56,6 +56,8 @@ export interface GroupKeys {
   readonly isOut?: boolean;
   /** With `isOut`, whether the group merely does not list this browser, and has not removed it (P44). @internal */
   readonly isUnlisted?: boolean;
+  /** Whether this browser's user has asked to leave, so that a removal is her own. @internal */
+  readonly isLeaving?: boolean;
   /** Whether `cameBy` is a standby invite, opened while already a member. It is used to rejoin after a removal. */
   readonly isSpare?: boolean;
 }
@@ -64,3 +66,6 @@ export const noKeys: GroupKeys = { cameBy: null, made: [], secrets: [] };
 
 /** Returns whether the browser has stopped as removed, so that its outboxes must never be sent. */
 export const wasRemoved = (keys: GroupKeys | undefined): boolean => keys?.isOut === true && keys.isUnlisted !== true;
+
+export const withLeaving = ({ isLeaving: _earlier, ...keys }: GroupKeys, isLeaving: boolean): GroupKeys =>
+  isLeaving ? { ...keys, isLeaving } : keys;

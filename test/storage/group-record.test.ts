@@ -39,6 +39,7 @@ const keys: Required<GroupKeys> = {
   secrets: ['S'.repeat(43) as GroupSecret],
   isOut: true,
   isUnlisted: true,
+  isLeaving: true,
   isSpare: true,
 };
 // Only a database with kept rows needs `keepsFailures`: see test/sync/failure-keeper.long.test.ts.

@@ -3,7 +3,7 @@
  * member retains it as a standby invite: the group may have removed the browser while it was offline, and it then
  * rejoins with that invite.
  */
-import { type GroupKeys, type InviteKey, wasRemoved } from '../../identity/stored-keys.ts';
+import { type GroupKeys, type InviteKey, wasRemoved, withLeaving } from '../../identity/stored-keys.ts';
 import type { KeyStore } from './key-store.ts';
 import type { ReplicaView } from './replica-view.ts';
 
@@ -45,19 +45,25 @@ export class StandbyInvite {
   /**
    * Persists that the group no longer admits this browser.
    * @param isUnlisted whether the group merely does not list it. That never overrides an earlier removal.
-   * @returns whether the browser holds a standby invite, with which it then rejoins
+   * @returns the stored keys, if any. See `isRejoining` for whether the browser holds a standby invite.
    */
-  async recordRemoval(isUnlisted: boolean): Promise<boolean> {
+  async recordRemoval(isUnlisted: boolean): Promise<GroupKeys | undefined> {
+    let stored: GroupKeys | undefined;
     let rejoins = this.#isHeld;
     this.#isHeld = false;
     await this.#store.update(({ isSpare = false, ...keys }) => {
       // The standby invite may have been opened in another tab, so take its key from the store.
       if (isSpare) this.#key = keys.cameBy;
       rejoins ||= isSpare;
-      return { ...keys, isOut: !rejoins || keys.isOut === true, isUnlisted: isUnlisted && !wasRemoved(keys) };
+      stored = {
+        ...withLeaving(keys, !rejoins && keys.isLeaving === true),
+        isOut: !rejoins || keys.isOut === true,
+        isUnlisted: isUnlisted && !wasRemoved(keys),
+      };
+      return stored;
     });
     this.#isRejoining = rejoins;
-    return rejoins;
+    return stored;
   }
 
   /** Persists a removal that an empty member has learned of. It has presented its newest invite, and cannot rejoin. */

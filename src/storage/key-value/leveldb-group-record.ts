@@ -69,6 +69,7 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   const hasRivalMarks = rivals.some(({ rejected, isOutsider }) => rejected !== undefined || isOutsider);
   fields.push(hasRivalMarks ? rivals.map(rivalMarkFields) : null);
   fields.push(record.unreceivedLinks?.length ? record.unreceivedLinks : null);
+  fields.push(keys?.isLeaving === true ? true : null);
   while (fields.at(-1) === null) fields.pop();
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
@@ -143,6 +144,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
   const dismissedReplacements = isAbsent() ? undefined : fields.list((list) => list.text(isText));
   const rivalMarks = isAbsent() ? [] : fields.list((list) => list.record(readRivalMarks));
   const unreceivedLinks = isAbsent() ? undefined : fields.list((list) => list.text(isHostId));
+  const isLeaving = !isAbsent() && fields.boolean();
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const kept = keptIndexes[place];
@@ -163,7 +165,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(rooms.length > 0 && { rooms }),
     ...(openings.length > 0 && { openings }),
     ...(isCopy && { isCopy }),
-    ...(keys && { keys: { ...keys, ...(isUnlisted && { isUnlisted }) } }),
+    ...(keys && { keys: { ...keys, ...(isUnlisted && { isUnlisted }), ...(isLeaving && { isLeaving }) } }),
     ...(times && { times }),
     ...(name !== undefined && { name }),
     ...(usedAt !== undefined && { usedAt }),

@@ -83,11 +83,15 @@ export function setRole(
   return revokeInvites(records, before, role, author, at, successors);
 }
 
+/** Starts the refusal of `checkOwners`. Only the text of a refusal reaches its proposer. */
+export const lastOwnerRefusal = 'the last owner cannot';
+export const onlyOwnerMessage = 'You are the only owner. Make somebody else an owner first.';
+
 /** Throws `NotAllowed` if there is only one owner, who cannot leave, be removed or be demoted (P6). */
 function checkOwners(records: AccessRecords, what: string): void {
   const owners = [...records.usersById.values()].filter(({ role }) => role === 'owner').length;
   if (!records.rules.mayLoseOwner({ owners })) {
-    throw new NotAllowed(`the last owner cannot ${what}: make another user an owner first`);
+    throw new NotAllowed(`${lastOwnerRefusal} ${what}: make another user an owner first`);
   }
 }
 
