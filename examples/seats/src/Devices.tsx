@@ -40,7 +40,10 @@ function DeviceList() {
   }
 
   async function remove(device: HostId) {
-    if (!confirm("Remove this device? The event's share links end too, and an owner must send new ones.")) return;
+    const question = links.some((link) => link.device === device)
+      ? 'End your personal link? The link that you have saved will stop working. Browsers that have used it keep their access.'
+      : 'Remove this browser? It will lose access to the event.';
+    if (!confirm(`${question} The event's share links end too, and an owner must send new ones.`)) return;
     await group.users.removeDevice(device);
     setInvite('');
   }

@@ -1,11 +1,10 @@
 /** The event's users. Owners change their roles and remove them, and everybody can leave. */
 import type { UserEntry } from 'flotilla';
 import { useUsers } from 'flotilla/react';
-import { useGroup } from './group.ts';
+import { roleNames, useGroup } from './group.ts';
 import { NameForm, useMyName } from './NameForm.tsx';
 import { useAction } from './use-action.tsx';
 
-const roleNames: Record<string, string> = { owner: 'Owner', editor: 'Can book', reader: 'Can view' };
 const nameOf = ({ name }: UserEntry) => name || 'Guest';
 
 export function Members() {

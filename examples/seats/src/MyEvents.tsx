@@ -5,6 +5,7 @@ import { Link, useNavigate } from 'react-router';
 import { createEvent, pathOf } from './group.ts';
 import { PasteLink } from './PasteLink.tsx';
 import { machine, maxTitleLength } from './rules.ts';
+import { announceSignOut, useSignOuts } from './sign-outs.ts';
 import { useAction } from './use-action.tsx';
 
 const deleteQuestion =
@@ -14,10 +15,14 @@ const signOutQuestion =
   'for those that you deleted here earlier.';
 
 export function MyEvents() {
+  const signOuts = useSignOuts();
+  return <Page key={signOuts} isSignedOut={signOuts > 0} />;
+}
+
+function Page({ isSignedOut }: { isSignedOut: boolean }) {
   const navigate = useNavigate();
   const [events, setEvents] = useState<readonly ListedGroup[]>();
   const [title, setTitle] = useState('');
-  const [isSignedOut, setSignedOut] = useState(false);
   const { run, failure, ...action } = useAction();
   const signingOut = useAction();
   const isBusy = action.isBusy || signingOut.isBusy;
@@ -45,7 +50,7 @@ export function MyEvents() {
     } finally {
       load().catch(console.warn);
     }
-    setSignedOut(what.forgetUser === true);
+    if (what.forgetUser) announceSignOut();
   }
   const deleteCopy = ({ id }: ListedGroup) =>
     run(() => leave({ id, keepUser: true }, deleteQuestion, 'Delete it anyway?'));
@@ -74,6 +79,7 @@ export function MyEvents() {
           <label>
             New event
             <input
+              autoComplete="off"
               placeholder="Film night"
               maxLength={maxTitleLength}
               value={title}

@@ -1,7 +1,7 @@
 /** One link for each role. A browser knows only the links that it has created or joined with. */
 import { useConnection, useUsers } from 'flotilla/react';
 import { useState } from 'react';
-import { useGroup } from './group.ts';
+import { roleNames, useGroup } from './group.ts';
 import { LinkField } from './LinkField.tsx';
 import { useAction } from './use-action.tsx';
 
@@ -28,8 +28,8 @@ export function Share() {
       <label>
         Anybody with the link
         <select value={role} onChange={({ target }) => setRole(target.value)}>
-          <option value="editor">Can book</option>
-          <option value="reader">Can view</option>
+          <option value="editor">{roleNames.editor}</option>
+          <option value="reader">{roleNames.reader}</option>
         </select>
       </label>
       {content()}

@@ -27,6 +27,17 @@ function UnknownPage() {
   return <Navigate to={invite ? pathOf(invite.group) : '/'} replace />;
 }
 
+// A double click counts once. Its second half would cancel the new booking, or press whatever has appeared there.
+addEventListener(
+  'click',
+  (event) => {
+    if (event.detail < 2 || !(event.target as Element).closest('button')) return;
+    event.preventDefault();
+    event.stopPropagation();
+  },
+  { capture: true },
+);
+
 createRoot(document.querySelector('#root')!, { onUncaughtError: showFailure }).render(
   <StrictMode>
     <BrowserRouter basename={import.meta.env.BASE_URL}>
