@@ -17,15 +17,15 @@ async function remove(club: LinkClub, by: Tab, user: string): Promise<void> {
 
 beforeEach(() => void collectWarnings());
 
-test.each([false, true])(
-  'a user who leaves reads so in each tab, unlike a removed one (hosted: %s)',
-  async (hosted) => {
-    const club = await LinkClub.open({ hosted, members: 6, tabs: 2 });
-    await remove(club, club.tab(3), club.tab(3).user);
-    await remove(club, club.tab(0), club.tab(4).user);
-    expect([2, 3, 4, 5].map((place) => reads(club.tab(place)))).toEqual([left, left, removed, removed]);
-  },
-);
+async function leaveAndRemove(hosted: boolean): Promise<void> {
+  const club = await LinkClub.open({ hosted, members: 6, tabs: 2 });
+  await remove(club, club.tab(3), club.tab(3).user);
+  await remove(club, club.tab(0), club.tab(4).user);
+  expect([2, 3, 4, 5].map((place) => reads(club.tab(place)))).toEqual([left, left, removed, removed]);
+}
+
+test('a user who leaves reads so in each tab, unlike a removed one', () => leaveAndRemove(false));
+test('she does so in a hosted group too', fullTier, () => leaveAndRemove(true));
 
 test('a user who has left and returned is told of her later removal', fullTier, async () => {
   const club = await LinkClub.open();
