@@ -20,9 +20,6 @@ const described: Readonly<Record<string, string>> = {
   'api.md#Autopilot': 'flotilla CreateOptions.autopilot',
   'signaling.md#Rate limits and connection limits': 'flotilla-signaling Limits',
   'guides/backend.md#Opening a group': 'flotilla/server BackendOpenOptions',
-  'guides/backend.md#Options of `createServer`': 'flotilla/server ServerOptions',
-  'guides/change-feed.md#Options and items': 'flotilla/server ChangesOptions',
-  'guides/edge.md#Options': 'flotilla/edge EdgeOptions',
   'guides/hosting-worker.md#Protections and refusals':
     'flotilla/edge HostingWorkerOptions - flotilla/signaling-worker SignalingWorkerOptions',
   'guides/persistent-machines.md#Options': 'flotilla PersistentMachineOptions - flotilla ByteMachineOptions',
