@@ -1,5 +1,5 @@
 /** Implements `useDraftValues`: keeps a deep ref and a form's draft equal. */
-import { type Ref, ref, watch } from 'vue';
+import { effectScope, type Ref, ref, watch } from 'vue';
 import { validator } from '../arguments.ts';
 import type { FormDraft } from '../sync/drafts/form-types.ts';
 import { copyValues, type FormValues, isSame } from '../sync/drafts/form-values.ts';
@@ -55,20 +55,24 @@ function connect(draft: Draft, values: Ref<Values | undefined>): () => void {
     store();
   }
 
+  // Vue would give the watcher to whichever component is running its `setup` or a hook, and end it with that one.
+  const scope = effectScope(true);
   // The watcher is synchronous, so that a handler can edit the form and then submit or discard it.
-  const stopWatching = watch(
-    () => copyValues(values.value),
-    (current: FormValues | undefined) => {
-      // Vue has reported that the values are no JSON data.
-      if (current === undefined) return;
-      edited = current;
-      if (!isShowing) store();
-    },
-    { flush: 'sync' },
+  scope.run(() =>
+    watch(
+      () => copyValues(values.value),
+      (current: FormValues | undefined) => {
+        // Vue has reported that the values are no JSON data.
+        if (current === undefined) return;
+        edited = current;
+        if (!isShowing) store();
+      },
+      { flush: 'sync' },
+    ),
   );
   const unsubscribe = draft.subscribe(show);
   return () => {
-    stopWatching();
+    scope.stop();
     unsubscribe();
   };
 }

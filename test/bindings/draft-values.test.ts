@@ -121,6 +121,16 @@ test('a late write to the values of the previous draft reaches no draft', () => 
   expect(['first', 'second'].map((each) => draftOf(tab, each).getSnapshot().note)).toEqual(['First', '']);
 });
 
+test('keeps saving after the end of another scope, which has changed the draft', () => {
+  const name = shallowRef('first');
+  const form = mounted(() => draftOf(tab, name.value));
+  const picker = effectScope();
+  picker.run(() => (name.value = 'second'));
+  picker.stop();
+  form.value.note = 'Late';
+  expect(draftOf(tab, 'second').getSnapshot().note).toBe('Late');
+});
+
 test('renders on a server with or without a draft, and then unsubscribes', async () => {
   const draft = draftOf(tab);
   draft.set({ note: 'Late' });
