@@ -24,6 +24,13 @@ function isUrl(url: unknown, hasLogin: boolean): boolean {
   return match !== null && port >= 1 && port <= 65_535;
 }
 
+/** Returns the servers of a list, or of an object that has them as `iceServers`, as TURN providers return it; else null. */
+export function iceServersIn(given: unknown): unknown[] | null {
+  if (Array.isArray(given)) return [...(given as unknown[])];
+  const { iceServers } = (given ?? {}) as { readonly iceServers?: unknown };
+  return typeof iceServers === 'object' && iceServers !== null ? [iceServers].flat() : null;
+}
+
 /** Returns how a list of servers must be changed; null if it is valid. The text quotes no credentials. */
 export function iceServersProblem(list: unknown): string | null {
   if (!Array.isArray(list)) return "must be a list such as [] or [{ urls: 'stun:stun.example.org' }]";

@@ -1,14 +1,13 @@
 /** `flotilla member`: runs always-on members until a termination signal arrives, and logs their events. */
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { readTextFile } from '../../signaling-server/operations/text-file.ts';
+import { listOfFlag } from '../../signaling-server/operations/ice-servers-flag.ts';
 import { RaftError } from '../errors.ts';
 import type { TimingOptions } from '../member/timing-option.ts';
 import { AlwaysOn, type AlwaysOnEvent } from './always-on.ts';
 import { type Log, logTo, openDatabase, serveMetrics } from './command-line.ts';
 import { requirePackages } from '../optional-package.ts';
 import type { IceServer } from '../transport/network/connection.ts';
-import { validateIceServers } from '../transport/webrtc/ice-servers.ts';
 import { checkServers, openNodeHost } from '../node/open-node-host.ts';
 import { timingIn } from './timing-flags.ts';
 
@@ -107,9 +106,8 @@ export function watchedServers(file: string, log: Log): () => readonly IceServer
 }
 
 function readIceServers(file: string): readonly IceServer[] {
-  const { text } = readTextFile('--ice-servers', file);
+  const iceServers = listOfFlag(file) as IceServer[];
   try {
-    const iceServers = validateIceServers(JSON.parse(text) as IceServer[], 'the file');
     checkServers({ iceServers });
     return iceServers;
   } catch (cause) {

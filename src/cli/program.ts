@@ -183,7 +183,7 @@ function addMember(program: Command): void {
     .option('--json', 'log one line of JSON for each event')
     .option('--keep-vote', 'stay the leader when shutting down, so that a restart never waits for a browser (default)')
     .option('--no-keep-vote', 'hand each group to a connected browser when shutting down, to retire this member')
-    .option('--ice-servers <file>', 'a JSON list of STUN and TURN servers, as for RTCPeerConnection')
+    .option('--ice-servers <file>', 'a JSON file with STUN and TURN servers, or STUN URLs separated by commas')
     .addOption(
       new Option('--metrics-port <n>', 'serve Prometheus metrics at /metrics on this port').argParser(parsePort),
     )

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { Command } from 'commander';
 import { describe, expect, test, vi } from 'vitest';
 import { addKey } from '../../src/cli/key-command.ts';
+import { readIceServersFlag } from '../../signaling-server/operations/ice-servers-flag.ts';
 import { watchedServers } from '../../src/cli/member-command.ts';
 import { makeServerKey } from '../../src/features/server-client/server-public-key.ts';
 import { generateKey } from '../../src/server/hosting/catalog/key-secret.ts';
@@ -46,8 +47,11 @@ describe.each([
 ])('in %s', (_, encode) => {
   test('reads the file of --ice-servers', () => {
     const servers = [{ urls: 'stun:127.0.0.1:3478' }];
-    const file = fileWith(encode(JSON.stringify(servers)));
-    expect(watchedServers(file, () => expect.unreachable())()).toEqual(servers);
+    for (const content of [servers, { iceServers: servers }, { iceServers: servers[0] }]) {
+      const file = fileWith(encode(JSON.stringify(content)));
+      expect(watchedServers(file, () => expect.unreachable())()).toEqual(servers);
+      expect(readIceServersFlag(file)).toEqual(servers);
+    }
   });
 
   test('reads the server key in a backup folder', async () => {

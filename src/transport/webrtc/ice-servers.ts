@@ -2,6 +2,7 @@
  * Resolves a host's STUN and TURN servers. TURN credentials expire, so an application may supply a function that is
  * called for each new connection. Without the option, a connection has those that its signaling server has announced.
  */
+import { iceServersIn } from '../../../signaling-server/ice-servers.ts';
 import { validator, type Validator } from '../../arguments.ts';
 import {
   type Connect,
@@ -32,14 +33,6 @@ const defaultTimeoutMs = 3000;
 /** Returns the option's part of a host's configuration: an empty list for a function, and none without the option. */
 export const fixedServers = (servers: IceServersOption | undefined): Pick<ConnectionConfiguration, 'iceServers'> =>
   servers === undefined ? {} : { iceServers: typeof servers === 'function' ? [] : [...servers] };
-
-/** Returns the list in the result of an `iceServers` function, or null. The platform validates its entries. */
-function listIn(result: unknown): IceServer[] | null {
-  if (Array.isArray(result)) return [...(result as IceServer[])];
-  const { iceServers } = (result ?? {}) as { readonly iceServers?: unknown };
-  if (typeof iceServers !== 'object' || iceServers === null) return null;
-  return [iceServers as IceServer | IceServer[]].flat();
-}
 
 /** Wraps `connect` so that `health` learns whether connections can be created. */
 function reportingCreation(connect: Connect, health: WebRtcHealth): Connect {
@@ -116,7 +109,8 @@ export function withServers(
   let lastGood = latest;
   const refresh = async (): Promise<'refreshed' | 'failed'> => {
     try {
-      const list = listIn(await servers());
+      // The platform validates the entries.
+      const list = iceServersIn(await servers()) as IceServer[] | null;
       if (list !== null) {
         latest = list;
         return 'refreshed';
