@@ -152,6 +152,7 @@ test('source maps stay correct', async () => {
 test.each<[string, InlineConfig]>([
   // oxlint-disable-next-line typescript/no-deprecated -- projects still have this option
   ['manualChunks', withOutput({ manualChunks: () => null })],
+  ['sets `chunkImportMap`', { build: { chunkImportMap: true } }],
   ['`codeSplitting` is off', withOutput({ codeSplitting: false })],
   ['sets `codeSplitting`', withOutput({ codeSplitting: { groups: [{ name: 'own', test: /own\.js/ }] } })],
   ['several entries', { build: { rolldownOptions: { input: ['index.html', 'a/b.html'] } } }],

@@ -45,6 +45,11 @@ test('accepts `html.cspNonce`, and its preloads get the nonce', async () => {
   expect(html.match(/<(script|link) (?![^>]*nonce="abc")[^>]*>/g)).toBeNull();
 });
 
+test('preloads lazy chunks that an import map names', async () => {
+  const html = (await built({ build: { chunkImportMap: true } })).read('dist/index.html');
+  expect(html).toMatch(/type="importmap"[^]*rel="modulepreload" href="\/assets\/lazy-/);
+});
+
 test('refuses a `skipUnused` that is no boolean', () => {
   expect(() => offline({ skipUnused: 'yes' as never })).toThrow('skipUnused must be');
 });

@@ -12,6 +12,7 @@ import { type ExecutionOrder, firstObstacle, type ModuleGraph, type Obstacle } f
 export interface InputOptions {
   readonly plugins?: unknown;
   readonly preserveEntrySignatures?: unknown;
+  readonly experimental?: { readonly chunkImportMap?: unknown };
 }
 
 export interface TrialContext extends BuildContext, ModuleGraph {
