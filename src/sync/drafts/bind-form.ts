@@ -2,6 +2,7 @@
 import { validator } from '../../arguments.ts';
 import { isToggle } from './field-values.ts';
 import { FormBinding } from './form-binding.ts';
+import { formInternals } from './form-internals.ts';
 import type { FormDraft } from './form-types.ts';
 import type { FormValues } from './form-values.ts';
 import { type Field, isField, secrets } from './native-fields.ts';
@@ -10,7 +11,7 @@ const observed: MutationObserverInit = {
   subtree: true,
   childList: true,
   characterData: true,
-  attributeFilter: ['name', 'value', 'type', 'disabled', 'form'],
+  attributeFilter: ['name', 'value', 'type', 'disabled', 'form', 'multiple', 'min', 'max', 'step'],
   attributeOldValue: true,
 };
 
@@ -54,13 +55,15 @@ function unlessCancelled(event: Event, root: Node, then: () => void): void {
  * Stores a form's input in a draft, and shows the draft's values in the form. It binds the fields whose `name` is a key
  * of the values, except passwords, payment fields and files. Returns a function that ends the binding.
  * @param element a `<form>`. Resetting it discards the draft.
- * @throws RaftError INVALID_ARGUMENT, also if `element` is null
+ * @throws RaftError INVALID_ARGUMENT, also if `element` is null, or if a field cannot hold the type of value that its
+ * name has in `initial`. If such a field arrives later, `draft.submit` throws.
  */
 export function bindForm<Values>(draft: FormDraft<Values, never>, element: object | null): () => void {
   validator('the result of `formDraft`', (given) => typeof (given as typeof draft).set === 'function')(draft, 'draft');
   validator('a <form>', (given) => given instanceof HTMLFormElement)(element, 'element');
   const form = element as HTMLFormElement;
   const binding = new FormBinding(draft as FormDraft<FormValues, never>, form);
+  binding.validate();
   const listening = new AbortController();
   const { signal } = listening;
   const roots = new WeakSet<Node>();
@@ -129,7 +132,11 @@ export function bindForm<Values>(draft: FormDraft<Values, never>, element: objec
   // A form can be bound before it is attached, and the clone of a template has a document of its own until then.
   for (const root of [form, document]) watch(root);
   form.addEventListener('reset', onReset, { signal, capture: true });
-  const unsubscribe = draft.subscribe(() => binding.show());
+  const unsubscribe = draft.subscribe(() => {
+    if (binding.show()) queueMicrotask(() => follow());
+  });
+  const bindings = formInternals.get(draft)?.bindings;
+  bindings?.add(binding);
   follow();
   // No observer sees the caller attach the form to a shadow root.
   queueMicrotask(() => follow());
@@ -137,5 +144,6 @@ export function bindForm<Values>(draft: FormDraft<Values, never>, element: objec
     listening.abort();
     observer.disconnect();
     unsubscribe();
+    bindings?.delete(binding);
   };
 }

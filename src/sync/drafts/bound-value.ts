@@ -1,6 +1,20 @@
 /** Keeps one value of a draft and the fields of its name in agreement, for `bindForm`. */
 import { isSame } from './form-values.ts';
-import { type Field, isChoice, isSelect, offersOf, read, takesText, textsOf, write } from './native-fields.ts';
+import {
+  type Field,
+  isChoice,
+  isSelect,
+  offersOf,
+  read,
+  sanitized,
+  takesText,
+  textsOf,
+  write,
+} from './native-fields.ts';
+import { hasNumbers, numberIn, shapedLike, spellingsOf } from './value-types.ts';
+
+const mapItems = (value: unknown, convert: (item: unknown) => unknown): unknown =>
+  Array.isArray(value) ? value.map(convert) : convert(value);
 
 interface Row {
   readonly field: Field;
@@ -22,12 +36,14 @@ export class BoundValue {
   readonly #everOffered = new Set<string>();
   /** The rows that the page has removed from the present list. One that it puts back still has its text. */
   #removed = new WeakSet<Field>();
+  readonly #initial: unknown;
   #isNumber: boolean;
   /** Whether a list of choices has the order of the form, and not one that the application gave it. */
   #isInFormOrder = false;
 
   constructor(initial: unknown) {
-    this.#isNumber = typeof initial === 'number';
+    this.#initial = initial;
+    this.#isNumber = hasNumbers(initial);
   }
 
   /** Whether the fields are rows or text, and no choices. */
@@ -38,7 +54,7 @@ export class BoundValue {
 
   /** Overwrites the fields, except one that the user has just edited. */
   show(value: unknown, fields: readonly Field[], edited?: Field): void {
-    this.#isNumber ||= typeof value === 'number';
+    this.#isNumber ||= hasNumbers(value);
     this.#isInFormOrder = false;
     this.#removed = new WeakSet();
     this.#offered.clear();
@@ -62,14 +78,14 @@ export class BoundValue {
 
   /** Takes the page's removals and the user's edit into the value, and shows it in the fields that have arrived. */
   follow(fields: readonly Field[], edited?: Field): void {
-    const { value } = this;
+    const value = this.#asTexts(this.value, fields);
     const kinds = fields.length > 0 ? fields : this.fields;
     if (Array.isArray(value) && !kinds.some(isChoice)) {
       // A write would erase a half-typed date, whose value is empty.
-      this.#agree(this.#rowsOf(value, fields, edited), fields, this.fields.filter(takesText));
+      this.#agree(this.#changedTo(this.#rowsOf(value, fields, edited), fields), fields, this.fields.filter(takesText));
     } else if (edited === undefined) this.#agree(this.#without(this.#offered, fields), fields);
     else {
-      this.value = this.#edited(fields, edited);
+      this.value = this.#changedTo(this.#edited(value, fields, edited), fields);
       this.#isInFormOrder = true;
       this.#remember(fields);
     }
@@ -83,12 +99,45 @@ export class BoundValue {
     if (!isSame(value, this.value)) this.#agree(value, fields);
   }
 
+  /** Makes the value what its fields show, if they have changed it or it lacks the shape of its `initial`. */
+  settle(): void {
+    const { fields } = this;
+    if (fields.length === 0) return;
+    const shaped = shapedLike(this.#initial ?? this.value, this.value);
+    if (!isSame(shaped, this.value)) this.#agree(shaped, fields);
+    this.value = this.#changedTo(sanitized(fields, this.#asTexts(this.value, fields)), fields);
+  }
+
+  #spellings(fields: readonly Field[]): ReadonlyMap<unknown, string> {
+    return spellingsOf(this.#isNumber ? [...fields.flatMap(offersOf), ...this.#everOffered] : []);
+  }
+
+  /** Writes the numbers in a value as the fields do. */
+  #asTexts(value: unknown, fields: readonly Field[]): unknown {
+    if (!hasNumbers(value)) return value;
+    const spellings = this.#spellings(fields);
+    return mapItems(value, (item) => (typeof item === 'number' ? (spellings.get(item) ?? String(item)) : item));
+  }
+
+  /** Returns the value that texts of the fields stand for. */
+  #changedTo(texts: unknown, fields: readonly Field[]): unknown {
+    if (!this.#isNumber) return texts;
+    if (isSame(texts, this.#asTexts(this.value, fields))) return this.value;
+    const spellings = this.#spellings(fields);
+    return mapItems(texts, (item) => {
+      const number = typeof item === 'string' ? numberIn(item) : item;
+      // The choice "1.10" must not become the choice "1.1".
+      return (spellings.get(number) ?? item) === item ? number : item;
+    });
+  }
+
   #agree(value: unknown, fields: readonly Field[], spared: readonly Field[] = []): void {
     this.value = value;
     // A write would move the caret, or turn "1.0" into "1". Checking another radio button would undo the edit.
-    const isShown = !Array.isArray(value) && (spared.length > 0 || isSame(read(fields, value), value));
+    const isShown =
+      !Array.isArray(value) && (spared.length > 0 || isSame(this.#changedTo(read(fields, value), fields), value));
     const kept = new Set(spared);
-    if (!isShown) write(fields, value, (field) => kept.has(field));
+    if (!isShown) write(fields, this.#asTexts(value, fields), (field) => kept.has(field));
     this.#remember(fields);
   }
 
@@ -111,16 +160,17 @@ export class BoundValue {
     if (isLoading || isDisabledSelect(fields) || (!Array.isArray(value) && fields.some(takesText))) return value;
 
     const places = new Map(fields.flatMap(offersOf).map((text, i) => [text, i]));
-    const remains = (item: unknown): boolean => places.has(String(item)) || !earlier.has(String(item));
+    const spellings = this.#spellings(fields);
+    const textOf = (item: unknown): string => spellings.get(item) ?? String(item);
+    const remains = (item: unknown): boolean => places.has(textOf(item)) || !earlier.has(textOf(item));
     if (!Array.isArray(value)) return remains(value) ? value : '';
-    const placeOf = (item: unknown): number => places.get(String(item)) ?? places.size;
+    const placeOf = (item: unknown): number => places.get(textOf(item)) ?? places.size;
     const remaining = value.filter(remains);
     return this.#isInFormOrder ? remaining.toSorted((one, other) => placeOf(one) - placeOf(other)) : remaining;
   }
 
-  #edited(fields: readonly Field[], edited: Field): unknown {
-    const { value } = this;
-    if (!Array.isArray(value)) return read(fields, this.#isNumber ? 0 : value);
+  #edited(value: unknown, fields: readonly Field[], edited: Field): unknown {
+    if (!Array.isArray(value)) return read(fields, value);
     const known = new Set([...this.fields, edited]);
     write(fields, value, (field) => known.has(field) && (field === edited || !isSelect(field)));
     const shown = read(fields, value) as string[];
@@ -159,8 +209,7 @@ export class BoundValue {
     const all = [...rows, ...waiting];
     const length = texts.length - Math.max(0, this.fields.length - fields.length);
     while (all.length > Math.max(0, length) && all.at(-1) === '') all.pop();
-    const items = new Map(value.map((item) => [String(item), item]));
-    return all.map((text) => items.get(text) ?? text);
+    return all;
   }
 }
 

@@ -123,7 +123,11 @@ export class FormDrafts implements Part, Editor {
     const snapshot = new FormSnapshot(() => this.#held.readers.notify(name));
     const form: Form = { name, api, snapshot, options: { ...options, initial: copyValues(options.initial) } };
     this.#forms.set(name, form);
-    formInternals.set(api, { initial: form.options.initial, withdraw: (values) => this.#withdraw(form, values) });
+    formInternals.set(api, {
+      initial: form.options.initial,
+      withdraw: (values) => this.#withdraw(form, values),
+      bindings: new Set(),
+    });
     this.#held.start();
     this.#context.changed();
     return form;
@@ -233,6 +237,7 @@ export class FormDrafts implements Part, Editor {
   }
 
   #submit(form: Form, command: unknown, options: SubmitOptions | undefined): Submitted<unknown> {
+    for (const binding of formInternals.get(form.api)?.bindings ?? []) binding.validate();
     const { environment, texts } = this.#context;
     const draft = this.#held.get(form.name) ?? this.#draftOf(environment.randomId(), form.name, this.#untouched(form));
     if (this.#isTaken(draft)) {

@@ -38,32 +38,53 @@ export function offersOf(field: Field): string[] {
   return enabled.map(({ value }) => value);
 }
 
-/** Reads the fields of one name, as a value of the same type as `like`. Text that is no number stays text. */
+/** Reads the fields of one name as a boolean, a list of texts or a text, whichever `like` is. */
 export function read(fields: readonly Field[], like: unknown): unknown {
   if (typeof like === 'boolean') return fields.some((field) => isToggle(field) && field.checked);
   const texts = fields.flatMap((field) => {
     if (isSelect(field)) return [...field.selectedOptions].map(({ value }) => value);
     return isToggle(field) && !field.checked ? [] : [field.value];
   });
-  if (Array.isArray(like)) return texts;
-  const [text = ''] = texts;
-  // An `<input type="number">` reports an empty value for such text.
-  const isNumber = Number.isFinite(Number(text)) && !fields.some((field) => field.validity.badInput);
-  return typeof like === 'number' && isNumber ? Number(text) : text;
+  return Array.isArray(like) ? texts : (texts[0] ?? '');
+}
+
+/** Returns the index among a value's texts for each field that is no choice. It can be past their end. */
+function placesOf(fields: readonly Field[], value: unknown): Map<Field, number> {
+  const texts = textsOf(value);
+  const offered = new Set(Array.isArray(value) ? fields.filter(isChoice).flatMap(offersOf) : []);
+  const free = texts.flatMap((text, i) => (offered.has(text) ? [] : i));
+  const rows = fields.filter((field) => !isChoice(field));
+  return new Map(rows.map((field, i) => [field, free[i] ?? texts.length + i - free.length]));
 }
 
 /** Shows a value in the fields of one name, except in those that `keeps` accepts. */
 export function write(fields: readonly Field[], value: unknown, keeps?: (field: Field) => boolean): void {
   const texts = textsOf(value);
   const chosen = new Set(texts);
-  const offered = new Set(Array.isArray(value) ? fields.filter(isChoice).flatMap(offersOf) : []);
-  const rest = texts.filter((text) => !offered.has(text)).values();
+  const places = placesOf(fields, value);
   for (const field of fields) {
-    const text = isChoice(field) ? '' : (rest.next().value ?? '');
     if (keeps?.(field)) continue;
     if (isToggle(field as Element)) (field as HTMLInputElement).checked = value === true || chosen.has(field.value);
     else if (isSelect(field) && field.multiple) {
       for (const option of field.options) option.selected = chosen.has(option.value);
-    } else field.value = text;
+    } else field.value = texts[places.get(field) ?? -1] ?? '';
   }
+}
+
+/** Returns a value as its fields accept it. A slider has limits and is never empty, and a date field takes only dates. */
+export function sanitized(fields: readonly Field[], value: unknown): unknown {
+  const texts = textsOf(value);
+  let isChanged = false;
+  for (const [field, place] of placesOf(fields, value)) {
+    const text = texts[place] ?? '';
+    if (isSelect(field) || field.value === text) continue;
+    // The field itself may have the user's spelling of a number, or the format of a widget.
+    const copy = field.cloneNode() as typeof field;
+    copy.value = text;
+    if (copy.value === text) continue;
+    texts[place] = copy.value;
+    isChanged = true;
+  }
+  if (!isChanged) return value;
+  return Array.isArray(value) ? Array.from(texts, (text: string | undefined) => text ?? '') : texts[0];
 }
