@@ -32,6 +32,11 @@ test('random forms agree with their drafts, also after a reload and "Edit"', asy
   await playRandomForms(page, () => page.reload());
 });
 
+test('each type of control saves what it shows, or refuses the type of value @long', async ({ page, harness }) => {
+  await page.goto(`${harness}random-forms.html`);
+  expect(await page.evaluate(() => randomForms.pairs())).toEqual([]);
+});
+
 test('Firefox: random forms agree with their drafts @long', async ({ profile, harness }) => {
   const firefox = await Firefox.launch(profile);
   test.skip(firefox === null, 'Firefox is not installed');
@@ -39,6 +44,7 @@ test('Firefox: random forms agree with their drafts @long', async ({ profile, ha
   try {
     const tab = await firefox.open(`${harness}random-forms.html`);
     await playRandomForms(tab, () => tab.go(`${harness}random-forms.html?again`));
+    expect(await tab.evaluate(() => randomForms.pairs())).toEqual([]);
   } finally {
     await firefox.close();
   }
@@ -69,6 +75,8 @@ const remove = (page: Page, selector: string): Promise<void> =>
 
 test('text that is no number stays as typed, and a number is one again after a reload', async ({ page, harness }) => {
   await bind(page, harness, '<input name="amount">', { amount: 0 });
+  await expect(page.locator('input')).toHaveValue('0');
+  await page.locator('input').clear();
   await page.locator('input').pressSequentially('-12,50');
   await expect(page.locator('input')).toHaveValue('-12,50');
   expect(await valuesOf(page)).toEqual({ amount: '-12,50' });
@@ -85,6 +93,37 @@ test('text that is no number stays as typed, and a number is one again after a r
   await page.locator('input').pressSequentially('12.50');
   await expect(page.locator('input')).toHaveValue('12.50');
   expect(await valuesOf(page)).toEqual({ amount: 12.5 });
+});
+
+test('a cleared number stays empty after a reload, and a slider follows its limits', async ({ page, harness }) => {
+  const html = '<input name="price" type="number"><input name="size" type="range">';
+  await bind(page, harness, html, { price: 12, size: 200 });
+  expect(await valuesOf(page)).toEqual({ price: 12, size: 100 });
+  expect(await storedText(page)).not.toContain('size');
+  await page.getByRole('spinbutton').clear();
+  await bind(page, harness, html, { price: 12, size: 200 });
+  await expect(page.getByRole('spinbutton')).toHaveValue('');
+  await page.getByRole('slider').evaluate((field) => field.setAttribute('max', '10'));
+  expect(await valuesOf(page)).toEqual({ price: '', size: 10 });
+});
+
+test('a draft is not submitted while a late field cannot hold its value', async ({ page, harness }) => {
+  await bind(page, harness, '<input name="days" type="checkbox" value="mon">', { days: 'mon' });
+  const errors = await page.evaluate(async () => {
+    const messages: string[] = [];
+    addEventListener('error', (event) => {
+      event.preventDefault();
+      messages.push(event.message);
+    });
+    form.insertAdjacentHTML('beforeend', '<input name="days" type="checkbox" value="tue">');
+    await Promise.resolve();
+    return messages;
+  });
+  expect(errors).toEqual([expect.stringMatching(/"days".*an array of strings/)]);
+  const submit = () => page.evaluate(() => draft.submit(draft.getSnapshot()).error?.message);
+  await expect(submit()).rejects.toThrow('an array of strings');
+  await remove(page, '[value=tue]');
+  expect(await submit()).toContain('The court is taken.');
 });
 
 test('a reset discards the draft of a form from a template, unless the page cancels it', async ({ page, harness }) => {

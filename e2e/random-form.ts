@@ -1,20 +1,49 @@
 /** A seeded random form that a user edits and a page changes, with the values that its draft must have. */
 import { type Random, seededRandom } from '../src/core/random.ts';
 
-const kinds = ['text', 'number', 'flag', 'select', 'radios', 'multiple', 'boxes', 'rows'] as const;
+const kinds = ['text', 'typed', 'number', 'flag', 'select', 'radios', 'multiple', 'boxes', 'rows'] as const;
 const texts = ['Ann', 'Ben', 'Cy', 'Dee', ''];
 const numbers: readonly (readonly [string, string | number])[] = [
   ['12,50', '12,50'],
   ['-', '-'],
   ['-5', -5],
   ['1.50', 1.5],
+  ['', ''],
+  [' ', ' '],
+  ['0', 0],
+  ['0x1', '0x1'],
+  ['12345678901234567891', '12345678901234567891'],
 ];
+
+/** Two values for each type of field that takes text. */
+export const samples: Readonly<Record<string, readonly [string, string]>> = {
+  text: ['Ann', '12'],
+  search: ['Ann', '12'],
+  tel: ['+47 1', '12'],
+  url: ['https://example.org/', 'https://example.com/'],
+  email: ['ann@example.org', 'ben@example.org'],
+  hidden: ['Ann', '12'],
+  textarea: ['Two\nlines', '12'],
+  number: ['-2.5', '0'],
+  range: ['30', '0'],
+  color: ['#ff0000', '#0000ff'],
+  date: ['2030-01-31', '2031-02-01'],
+  time: ['09:30', '23:59'],
+  'datetime-local': ['2030-01-31T09:30', '2031-02-01T23:59'],
+  month: ['2030-01', '2031-02'],
+  week: ['2030-W01', '2031-W52'],
+};
+
+export const fieldOf = (type: string, attributes: string): string =>
+  type === 'textarea' ? `<textarea ${attributes}></textarea>` : `<input ${attributes} type="${type}" step="any">`;
 
 export type Value = string | number | boolean | string[];
 
 export interface Control {
   readonly name: string;
   readonly kind: (typeof kinds)[number];
+  /** A key of `samples`, for the kind `typed`. */
+  readonly type: string;
   /** Two steps are in the form. The third is beside it, and has the attribute `form`. */
   readonly step: number;
   value: Value;
@@ -30,6 +59,7 @@ const listOf = ({ value }: Control): string[] => [value].flat().map(String);
 export function initialOf(control: Control): Value {
   if (control.kind === 'rows' || isMultiple(control)) return [];
   if (control.kind === 'number') return 7;
+  if (control.kind === 'typed') return found(samples[control.type])[0];
   return control.kind === 'flag' ? false : isSingle(control) ? 'c0' : '';
 }
 
@@ -40,7 +70,9 @@ export function randomControls(seed: number): Control[] {
     const kind = i < 2 ? 'text' : (kinds[1 + random.below(kinds.length - 1)] ?? 'text');
     const step = i < 2 ? i : random.below(3);
     const choices = ['c0', 'c1', 'c2'];
-    const control: Control = { name: `f${i}`, kind, step, value: '', choices, withdrawn: [], rows: 2 };
+    const types = Object.keys(samples);
+    const type = found(types[random.below(types.length)]);
+    const control: Control = { name: `f${i}`, kind, type, step, value: '', choices, withdrawn: [], rows: 2 };
     return { ...control, value: initialOf(control) };
   });
 }
@@ -89,6 +121,7 @@ export class RandomForm {
     const field = this.pick(fields) as HTMLInputElement;
     const { kind, choices } = control;
     if (kind === 'text') control.value = field.value = this.pick(texts);
+    else if (kind === 'typed') control.value = field.value = this.pick(found(samples[control.type]));
     else if (kind === 'number') [field.value, control.value] = this.pick(numbers);
     else if (kind === 'flag') control.value = field.checked = control.value !== true;
     else if (kind === 'rows') {
@@ -257,6 +290,7 @@ export class RandomForm {
     const choices = control.choices.map((choice) => this.#renderChoice(control, choice)).join('');
     if (kind === 'radios' || kind === 'boxes') return choices;
     const attributes = this.#attributes(control);
+    if (kind === 'typed') return fieldOf(control.type, attributes);
     if (kind !== 'select' && kind !== 'multiple')
       return `<input ${attributes}${kind === 'flag' ? ' type="checkbox"' : ''}>`;
     const options = this.pick([choices, `<optgroup>${choices}</optgroup>`]);

@@ -1,5 +1,6 @@
 /** Binds random forms, and compares their drafts with the expected values and with the browser's `FormData`. */
 import * as flotilla from '../../src/index.ts';
+import { playPairs } from '../form-pairs.ts';
 import { type Control, initialOf, randomControls, RandomForm, type Value } from '../random-form.ts';
 
 type Values = Record<string, Value>;
@@ -9,6 +10,8 @@ export interface RandomForms {
   play(seed: number, stays: boolean): Promise<Control[]>;
   /** Shows a form again after a reload, has it refused, and presses "Edit". */
   resume(seed: number, controls: Control[]): Promise<void>;
+  /** Binds every type of control to every type of value. Returns the problems. */
+  pairs(): Promise<string[]>;
 }
 
 const machine = flotilla.defineMachine({
@@ -38,7 +41,7 @@ function entriesOf({ kind, choices, rows }: Control, value: Value | undefined): 
   const list = [value].flat().map(String);
   if (kind === 'flag') return value === true ? ['on'] : [];
   if (kind === 'rows') return Array.from({ length: rows }, (_, i) => list[i] ?? '');
-  return kind === 'text' || kind === 'number' ? list : list.filter((text) => choices.includes(text)).toSorted();
+  return ['text', 'typed', 'number'].includes(kind) ? list : list.filter((text) => choices.includes(text)).toSorted();
 }
 
 function disagreement(random: RandomForm, values: Values): string | undefined {
@@ -85,6 +88,11 @@ async function until(problem: () => string | undefined): Promise<void> {
 }
 
 const randomForms: RandomForms = {
+  async pairs() {
+    const group = await opened;
+    return playPairs((name, initial) => flotilla.formDraft(group, name, { initial }));
+  },
+
   async play(seed, stays) {
     const { draft, random, unmount } = await mount(seed, randomControls(seed));
     const history: string[] = [];
