@@ -1,8 +1,9 @@
 /** The service worker of `offline()` is invisible while online: a site with the plugin behaves like one without it. */
-import { statSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
+import { at } from '../scripts/shared/pages.ts';
 import { expect } from './fixtures.ts';
 import { expectBuild, firstVisit, type Tab, test } from './offline-fixtures.ts';
 import { type Fault, UnreliableSite } from './unreliable-site.ts';
@@ -168,6 +169,54 @@ for (const engine of ['Chromium', 'Firefox'] as const) {
       title = 'Only the HTML is new';
       await tab.go(`${site.address}/boards/8`);
       expect(await tab.evaluate(() => document.title)).toBe(title);
+    });
+
+    test('leaves the request for a password to the browser @long', async ({ site, open }) => {
+      const { tab } = await firstVisit({ site, open });
+      await tab.evaluate(() => (document.cookie = 'strict=1; SameSite=Strict; Path=/'));
+      await tab.go(`${site.address.replace('127.0.0.1', 'localhost')}/about.html`);
+      // No prompt can be answered here, so the host admits the request for which a browser would show one.
+      site.fail(/^\/boards/, (response) => {
+        const { headers } = response.req;
+        const isOwn = headers['sec-fetch-dest'] === 'document' && !('service-worker-navigation-preload' in headers);
+        if (isOwn) response.writeHead(200, html).end(`${page} ${headers.cookie ?? 'without cookies'}`);
+        else response.writeHead(401, { ...html, 'www-authenticate': 'Basic realm="club"' }).end('Locked');
+      });
+      await follow(tab, `${site.address}/boards/8#secret`);
+      await expect.poll(() => shownIn(tab)).toBe('/boards/8 Grüße without cookies');
+      expect(await tab.evaluate(() => location.hash)).toBe('#secret');
+      site.fail(/^/, (response) => response.destroy());
+      await tab.go(`${site.address}/boards/9`);
+      await tab.go(`${site.address}/boards/8`);
+      await expectBuild(tab, 'first');
+    });
+
+    test('opens a link to a cached file if the host fails or lacks it @long', async ({ site, open }) => {
+      const { tab, scripts } = await firstVisit({ site, open });
+      const styles = scripts.find((path) => path.endsWith('.css')) ?? '';
+      for (const fault of [answer(404, html), (response: ServerResponse) => response.destroy()]) {
+        site.fail(/^\/assets/, fault);
+        await tab.go(`${site.address}${styles}?from=menu#top`);
+        expect(await tab.evaluate(() => document.contentType)).toBe('text/css');
+        await tab.go(`${site.address}/assets/7`);
+        await expectBuild(tab, 'first');
+      }
+    });
+
+    test("the guide's steps remove the worker and its cache @long", async ({ site, open }) => {
+      const { tab } = await firstVisit({ site, open });
+      site.hasPlugin = false;
+      await site.deploy('second');
+      const [, steps = ''] = readFileSync(at('docs/guides/vite.md'), 'utf8').split('### Remove the plugin');
+      const [, worker] = /```js\n([^]*?)```/.exec(steps) ?? [];
+      site.fail(/^\/service-worker\.js/, answer(200, { 'content-type': 'text/javascript' }, worker));
+      await tab.go(`${site.address}/boards/8`);
+      await expectBuild(tab, 'second');
+      const remains = (): Promise<unknown[]> =>
+        tab.evaluate(async () => [...(await caches.keys()), ...(await navigator.serviceWorker.getRegistrations())]);
+      await expect.poll(remains, { timeout: 30_000 }).toEqual([]);
+      await tab.go(`${site.address}/boards/9`);
+      expect(await tab.evaluate(() => navigator.serviceWorker.controller)).toBeNull();
     });
 
     test('opens routes with a dot offline, and leaves `public` to the browser', short, async ({ site, open }) => {

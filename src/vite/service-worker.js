@@ -37,6 +37,9 @@ const openNavigations = new Set();
 const keepAlive = 'flotilla:keep-alive';
 const keepAliveMs = 10_000;
 
+// The addresses whose next navigation is left to the browser, so that it asks for the site's password.
+const challenged = new Set();
+
 self.addEventListener('install', (event) => {
   self.skipWaiting();
   if (usesPreload) event.waitUntil(addStaticRoutes(event).catch(() => undefined));
@@ -53,8 +56,8 @@ self.addEventListener('fetch', (event) => {
   const isNavigation = request.mode === 'navigate';
   if (isLeftToBrowser(new URL(request.url))) {
     // No static route covers this path, so the browser has sent the request already.
-    if (isNavigation && usesPreload) event.respondWith(hostResponse(event));
-  } else if (isNavigation) event.respondWith(openPage(event));
+    if (isNavigation && usesPreload) navigate(event, hostResponse);
+  } else if (isNavigation) navigate(event, openPage);
   else if (request.url.startsWith(location.origin + assetsPath)) event.respondWith(openAsset(request));
 });
 
@@ -67,10 +70,28 @@ if (isFirefox) {
 
 const isLeftToBrowser = ({ pathname }) =>
   publicFiles.has(pathname) || excludedPaths.some((path) => `${pathname}/`.startsWith(path));
-const isRoot = (request) => request.url.split('#')[0] === location.origin + root;
+const isRoot = (request) => withoutFragment(request) === location.origin + root;
 const hostResponse = async (event) => (await event.preloadResponse) ?? fetch(event.request);
 const cached = (request) => caches.match(request, { cacheName, ignoreVary: true }).catch(() => undefined);
 const isHtml = (response) => response.headers.get('content-type')?.startsWith('text/html');
+
+const withoutFragment = ({ url }) => url.split('#')[0];
+const asksForPassword = ({ status, headers }) =>
+  status === 407 || (status === 401 && /\b(basic|digest|negotiate|ntlm)\b/i.test(headers.get('www-authenticate')));
+
+/** A browser prompts for HTTP authentication only on its own request. A redirect makes it repeat the navigation. */
+function navigate(event, open) {
+  const address = withoutFragment(event.request);
+  if (challenged.delete(address)) return;
+  event.respondWith(
+    open(event).then((response) => {
+      if (!asksForPassword(response)) return response;
+      discard(response.body);
+      challenged.add(address);
+      return Response.redirect(address, 307);
+    }),
+  );
+}
 
 /** Reports a broken deployment or a full disk. `fetch` has other errors when the network is down, which is normal. */
 function warn(error) {
@@ -124,10 +145,17 @@ async function openPage(event) {
   } catch {
     download.abort();
     openNavigations.delete(navigation);
-    return await cached(root);
+    const file = await cachedFile(event.request);
+    return file ? await rangeOf(file, event.request) : await cached(root);
   } finally {
     download.finish();
   }
+}
+
+/** Returns the built file that a link leads to. Any other address is a route, even in the assets' folder. */
+async function cachedFile({ url }) {
+  const { pathname } = new URL(url);
+  return pathname.startsWith(assetsPath) ? cached(pathname) : undefined;
 }
 
 /** The name of an asset contains its hash, so a cached one is never out of date. */
@@ -192,7 +220,7 @@ async function loadPage(event, download) {
     let response = await unlessAborted(pending, download.signal);
     if (response.status >= 404) {
       discard(response.body);
-      if (isRoot(request)) throw new Error(`the page has the status ${response.status}`);
+      if (isRoot(request) || (await cachedFile(request))) throw new Error(`the page has the status ${response.status}`);
       // A route can fail where the static file does not, as at the end of the Worker's daily quota.
       response = await fetchRoot(download);
       return { response, page: await readPage(response, download), isFresh: true };
