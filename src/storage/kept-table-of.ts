@@ -13,7 +13,8 @@ export function keptTableOf({ kept }: Database): KeptTable | undefined {
 export async function countKeptChanges(database: Database, group: GroupId): Promise<number> {
   const { rows = [], taken = [] } = (await keptTableOf(database)?.read(group)) ?? {};
   const takenIds = new Set(taken);
-  return rows.filter(({ id, review }) => review?.fate !== 'result' && !takenIds.has(id)).length;
+  return rows.filter(({ id, review }) => review?.fate !== 'result' && review?.fate !== 'needless' && !takenIds.has(id))
+    .length;
 }
 
 /** Returns whether deleting a group would lose a kept change. */

@@ -9,7 +9,8 @@ import type { Maker } from './browser-user.ts';
 
 /** What `trackSync` has decided about a row. A fate that this code does not know counts as `failed`. */
 export interface KeptReview {
-  readonly fate: 'failed' | 'waiting' | 'result';
+  /** `needless`: the state has the change, but a retry of an earlier row could take that back. It has no notice. */
+  readonly fate: 'failed' | 'waiting' | 'needless' | 'result';
   /** The user's words, or the sentence of a result. They stay readable when the payload does not. */
   readonly text?: string | undefined;
   /** For `waiting`: the fingerprint, or else the version, of the only code that may send it unasked. */

@@ -33,7 +33,7 @@ export function keptNotice(
 ): SyncNotice | undefined {
   const { texts, users } = context;
   const kind = kindOf(row);
-  if (kind === null) return undefined;
+  if (kind === null || kind === 'needless') return undefined;
   const id = `kept.${row.id}`;
   const remove = (): Promise<void> => list.locked(() => list.discard(row.id));
   if (kind === 'result') return { id, kind, text: row.review?.text ?? '', actions: [context.action(texts.ok, remove)] };

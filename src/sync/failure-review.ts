@@ -99,7 +99,8 @@ export class FailureReview {
   }
 
   #failedRow(id: string, { wallTime, payload, madeBy }: ProposalHandle, error: RaftError): KeptRow | null {
-    return asFailed(this.#context, { id, time: wallTime, payload: payload.slice(), ...(madeBy && { madeBy }) }, error);
+    const row = { id, time: wallTime, payload: payload.slice(), ...(madeBy && { madeBy }) };
+    return asFailed(this.#context, row, error, this.#list.followsChange(row));
   }
 
   #put(row: KeptRow | null): Promise<boolean> {
@@ -152,7 +153,7 @@ export class FailureReview {
     const readable = mayWait ? commandOf(context, row) : null;
     const waits =
       readable !== null && needsUpgrade(context, this.#list, readable.command, error, own?.wasBehind ?? true);
-    if (!waits) return asFailed(context, row, error);
+    if (!waits) return asFailed(context, row, error, this.#list.followsChange(row));
     return { ...stamped(context, row), review: waitingReview(context, describeRow(context, row)) };
   }
 

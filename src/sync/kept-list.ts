@@ -79,6 +79,21 @@ export class KeptList {
     return rows;
   }
 
+  /** Whether a change from before `row` is kept, and so may still be sent. */
+  followsChange(row: KeptRow): boolean {
+    return ([null, 'waiting', 'refused'] as const).some((kind) => {
+      const [first] = this.ofKind(kind);
+      return first !== undefined && inOrder(first, row) < 0;
+    });
+  }
+
+  /** The ids of the needless changes that no retry can make necessary. */
+  get obsolete(): readonly string[] {
+    const needless = this.ofKind('needless');
+    const firstNeeded = needless.findIndex((row) => this.followsChange(row));
+    return (firstNeeded < 0 ? needless : needless.slice(0, firstNeeded)).map(({ id }) => id);
+  }
+
   #sort(): SortedRows {
     const inMemory = this.#context.host.memory.rows;
     const isCurrent = ([row, hadDraft]: [KeptRow, boolean]): boolean => isInForm(this.#context, row) === hadDraft;

@@ -11,12 +11,13 @@ export interface Readable {
   readonly command: unknown;
 }
 
-export type RowKind = 'waiting' | 'refused' | 'result';
+export type RowKind = 'waiting' | 'refused' | 'needless' | 'result';
 
-/** The kind of a row's notice; null before its review. */
+/** The list that a row belongs to; null before its review. */
 export function kindOf({ review }: KeptRow): RowKind | null {
   if (!review) return null;
-  return review.fate === 'waiting' || review.fate === 'result' ? review.fate : 'refused';
+  const { fate } = review;
+  return fate === 'waiting' || fate === 'needless' || fate === 'result' ? fate : 'refused';
 }
 
 /** Whether an outbox may have a row's command too, so that a retry could send it twice. */
@@ -136,15 +137,21 @@ export function isInState(context: SyncContext, command: unknown, text = ''): bo
   return context.guarded(() => context.options.retry?.({ command, text }, context.group.state)) === null;
 }
 
-/** Asks the application about a failed change. Returns the row to list, or null to drop it. */
-export function asFailed(context: SyncContext, row: KeptRow, error: RaftError): KeptRow | null {
+/**
+ * Asks the application about a failed change. Returns the row to keep, or null to drop it.
+ * @param followsChange see `KeptList.followsChange`
+ */
+export function asFailed(context: SyncContext, row: KeptRow, error: RaftError, followsChange: boolean): KeptRow | null {
   const readable = commandOf(context, row);
   const text = describeRow(context, row);
+  const failed = { ...stamped(context, row), error: storedError(error) };
   if (readable !== null) {
     // The application would take another user's change for its user's, and might put it into her form.
     const onError = context.users.otherMakerOf(row) === undefined ? context.options.onError : undefined;
     if (context.guarded(() => onError?.(error, readable.command)) === false) return null;
-    if (isInState(context, readable.command, text)) return null;
+    // The removal of an item whose addition was refused is needless only until that addition is retried.
+    if (isInState(context, readable.command, text))
+      return followsChange ? { ...failed, review: { fate: 'needless', text } } : null;
   }
-  return { ...stamped(context, row), error: storedError(error), review: { fate: 'failed', text } };
+  return { ...failed, review: { fate: 'failed', text } };
 }

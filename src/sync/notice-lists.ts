@@ -46,7 +46,7 @@ export class NoticeLists {
     return this.#kept.of(this.#list.rows, revision).concat(unlikely, ...summaries);
   }
 
-  #summary(kind: RowKind, pendingCount = 0): readonly SyncNotice[] {
+  #summary(kind: Exclude<RowKind, 'needless'>, pendingCount = 0): readonly SyncNotice[] {
     const { texts } = this.#context;
     const rows = this.#list.ofKind(kind);
     const count = rows.length + pendingCount;

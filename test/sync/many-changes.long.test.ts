@@ -115,6 +115,44 @@ describe('Try all again', () => {
   });
 });
 
+describe.each([true, false])('a change that the state has, behind refused ones; outbox: %s', (outbox) => {
+  /** "Not Ann" stands for the removal of Ann, which is needless while she is missing. */
+  async function withRemoval(): Promise<TrackedTab> {
+    const tab = await world.open({
+      outbox,
+      retry: ({ text }, state) => (text === 'Not Ann' && !state.names.includes('Ann') ? null : text),
+    });
+    world.submitTooLate(tab, ...guests, 'Ann', 'Not Ann');
+    await world.untilListed(tab, ...guests, 'Ann');
+    return tab;
+  }
+
+  test('is sent once "Try all again" would undo it, even after a first try has failed', async () => {
+    const tab = await withRemoval();
+    await pressAll(tab, 'Try all again');
+    await world.untilListed(tab, ...guests, 'Ann');
+    await world.organize('open');
+    await pressAll(tab, 'Try all again');
+    await world.time.pass(3000);
+    expect([names(), await world.storedRows()]).toEqual([[...guests, 'Ann', 'Not Ann'], []]);
+  });
+
+  test("does not undo another user's later change", async () => {
+    const tab = await withRemoval();
+    await world.organize('open');
+    await world.organize('Ann');
+    await pressAll(tab, 'Try all again');
+    await world.time.pass(3000);
+    expect([names(), await world.storedRows()]).toEqual([['Ann', ...guests, 'Ann'], []]);
+  });
+
+  test('is deleted with them', async () => {
+    await pressAll(await withRemoval(), 'Discard all');
+    await world.time.pass(3000);
+    expect(await world.storedRows()).toEqual([]);
+  });
+});
+
 test('Discard all asks first, and deletes only the changes that it has asked about', async () => {
   const tab = await withRefusals();
   const asked = summaryOf(tab);
