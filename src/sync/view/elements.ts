@@ -45,10 +45,19 @@ export function withChildren(target: Element, children: readonly (Element | fals
 export function button(pressed: () => void): HTMLButtonElement {
   const created = element('button', { type: 'button' });
   created.addEventListener('click', ({ detail }) => {
-    // The second half of a double click would discard the next change, which has moved under the pointer.
-    if (detail <= 1) pressed();
+    if (detail > 1) return;
+    if (detail === 1) addEventListener('click', cancelRepeatedClick, true);
+    pressed();
   });
   return created;
+}
+
+/** Once a notice is gone, the rest of a double click would press whatever has moved under the pointer. */
+function cancelRepeatedClick(event: MouseEvent): void {
+  if (event.detail > 1) {
+    event.preventDefault();
+    event.stopImmediatePropagation();
+  } else if (event.detail === 1) removeEventListener('click', cancelRepeatedClick, true);
 }
 
 /** Keeps one view for each item of a changing list. */
