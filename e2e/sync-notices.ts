@@ -86,7 +86,7 @@ export const everyKind: PlainStatus = statusOf(
   { ...draft(texts.draftWithoutField, discard), quote: 'Bring the nets' },
   { ...draft(texts.draftOfClosedForm, { label: texts.edit, tone: 'primary' }, discard), quote: 'Court 2 on Friday' },
   draft(texts.draftLeftover('Vegetarian'), discard),
-  draft(texts.draftStale('Summer party'), discard),
+  draft(texts.draftStale('Summer party'), { label: texts.saveDraft }, discard),
   draft(texts.draftUnstored),
   notice('result', 'Gus is on the waiting list.', { label: texts.ok }),
   notice('future', 'A kind of a later release.'),

@@ -203,6 +203,7 @@ function englishTexts(noun: string): AllTexts {
 
     retry: () => 'Try again',
     edit: 'Edit',
+    saveDraft: 'Save mine',
     discard: 'Discard',
     dismiss: 'Dismiss',
     ok: 'OK',

@@ -33,6 +33,8 @@ export interface EditedFields {
   count(): number;
   /** Also true for what only may be input, such as an earlier step of a form, or a control that cannot be read. */
   mayHaveInput(): boolean;
+  /** Whether the running event is that of a field that loses the focus. */
+  isBlurring(): boolean;
   /** Reports whether a shown status is `blocked`. A form that disappears with a block counts until the block ends. */
   setBlocked(status: object, isBlocked: boolean): void;
   /** Reports the outcome of `submit`. If it has accepted the command, the form or field that caused it is done. */

@@ -90,7 +90,13 @@ function inertEnvironment(clock: Clock): SyncEnvironment {
     siteHost: null,
     localStorage: noStorage,
     sessionStorage: noStorage,
-    fields: { count: () => 0, mayHaveInput: () => false, setBlocked: nothing, submitted: nothing },
+    fields: {
+      count: () => 0,
+      mayHaveInput: () => false,
+      isBlurring: () => false,
+      setBlocked: nothing,
+      submitted: nothing,
+    },
     reloads: {
       count: () => 0,
       pageAgeMs: () => 0,

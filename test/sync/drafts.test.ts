@@ -301,3 +301,22 @@ test('says that a draft is not stored, or would overwrite newer text', async () 
   await browser.tabs.outcome(tab.group.propose(['title', 'Party']));
   expect(noticesOf(tab)).toMatchObject([{ text: textsOf({}).draftStale('Party') }]);
 });
+
+test('a blur saves no outdated draft, whose notice saves the latest text', async () => {
+  const tab = await browser.open();
+  tab.page.isBlurring = true;
+  title(tab).type('Hike');
+  title(tab).save();
+  title(tab).type('Tri');
+  await browser.tabs.outcome(tab.group.propose(['title', 'Party']));
+  const [save, discard] = tab.sync.getSnapshot().notices[1]?.actions ?? [];
+  expect([save?.label, discard?.label]).toEqual(['Save mine', 'Discard']);
+  title(tab).type('Trip');
+  title(tab).save();
+  await settle();
+  expect([title(tab).getSnapshot(), tab.group.state]).toEqual(['Trip', { title: 'Party' }]);
+  tab.page.isBlurring = false;
+  await browser.tabs.outcome(save?.run() ?? expect.fail());
+  await settle();
+  expect(tab.group.state).toEqual({ title: 'Trip' });
+});

@@ -49,9 +49,11 @@ export class VirtualPage implements SyncEnvironment {
   readonly reloaded: string[] = [];
   readonly questions: string[] = [];
   readonly submissions: boolean[] = [];
+  isBlurring = false;
   readonly fields: EditedFields = {
     count: () => this.#editedFields,
     mayHaveInput: () => this.#editedFields > 0,
+    isBlurring: () => this.isBlurring,
     setBlocked: () => undefined,
     submitted: (isAccepted) => void this.submissions.push(isAccepted),
   };

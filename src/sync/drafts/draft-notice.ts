@@ -17,6 +17,8 @@ interface DraftFacts {
   /** The words of the refused change that the draft corrects. */
   readonly quote?: string | undefined;
   readonly description?: DraftDescription | undefined;
+  /** Offered for a draft whose field may have no other way to save it. */
+  readonly save?: (() => void) | undefined;
   readonly discard: () => unknown;
 }
 
@@ -29,6 +31,7 @@ export function draftNotice(context: PageContext, draft: DraftText, facts: Draft
   // A screen reader would repeat a quote that changes with each keystroke.
   const quote = facts.isOnPage ? facts.quote : (words ?? (draft.text || facts.quote));
   const actions = remarks.length > 0 ? [context.action(texts.discard, facts.discard)] : [];
+  if (facts.isOnPage && facts.save) actions.unshift(context.action(texts.saveDraft, facts.save));
   if (open) actions.unshift(context.action(texts.edit, open, 'primary'));
   return { id: `draft.${draft.id}`, kind: 'draft', text, ...(quote !== undefined && { quote }), actions };
 }

@@ -49,16 +49,26 @@ class FieldDrafts implements Drafts {
 
   notices(): readonly SyncNotice[] {
     return this.#unsaved().flatMap((draft) => {
-      const saved = this.#valueOf(draft.field) ?? draft.was;
+      const newer = this.#newerText(draft);
+      // An unchanged notice keeps its actions, while its user may type on.
+      const withCurrent = (step: (current: StoredDraft) => void) => (): void => {
+        const current = this.#held.get(draft.field);
+        if (current?.id === draft.id) step(current);
+      };
       return draftNotice(this.#context, draft, {
         isOnPage: this.#held.readers.isOnPage(draft.field),
         isUnstored: this.#store.hasFailed(draft.id),
-        remarks: saved === draft.was || saved === draft.text ? [] : [this.#context.texts.draftStale(saved)],
-        discard: () => {
-          if (this.#held.get(draft.field)?.id === draft.id) this.#held.discard(draft);
-        },
+        remarks: newer === null ? [] : [this.#context.texts.draftStale(newer)],
+        save: newer === null ? undefined : withCurrent((current) => this.#save(current)),
+        discard: withCurrent((current) => this.#held.discard(current)),
       });
     });
+  }
+
+  /** Returns the saved text that a draft would overwrite unseen, or null. */
+  #newerText({ field, text, was }: StoredDraft): string | null {
+    const saved = this.#valueOf(field) ?? was;
+    return saved === was || saved === text ? null : saved;
   }
 
   #unsaved(): StoredDraft[] {
@@ -124,7 +134,12 @@ class FieldDrafts implements Drafts {
     const command = this.#commandOf(draft);
     if (this.#isOrphan(draft)) this.#keepOrphan(draft);
     else if (command === null) this.#held.discard(draft);
-    else if (command !== undefined) this.#sendOrKeep(draft, command);
+    else if (command !== undefined && !this.#isLeftUndecided(draft)) this.#sendOrKeep(draft, command);
+  }
+
+  /** A user who leaves the field of an outdated draft may be on her way to "Discard", past other controls. */
+  #isLeftUndecided(draft: StoredDraft): boolean {
+    return this.#context.environment.fields.isBlurring() && this.#newerText(draft) !== null;
   }
 
   #submit(field: string, options: SubmitOptions | undefined): Submitted<unknown> {

@@ -6,7 +6,16 @@
  */
 import type { Clock } from '../../clock.ts';
 import type { EditedFields } from '../environment.ts';
-import { type Action, type Block, type Edit, type Evidence, hasInput, isFinished, isOnPage } from './field-edits.ts';
+import {
+  type Action,
+  type Block,
+  type Edit,
+  type Evidence,
+  hasInput,
+  isFinished,
+  isOnPage,
+  isShownAsUnsaved,
+} from './field-edits.ts';
 import {
   contentOf,
   defaultContentOf,
@@ -81,12 +90,15 @@ export class PageFields implements EditedFields {
   }
 
   count(): number {
-    return [...this.#edits.values()].filter((edit) => edit.kind === 'input' && edit.field.isConnected && hasInput(edit))
-      .length;
+    return [...this.#edits.values()].filter(isShownAsUnsaved).length;
   }
 
   mayHaveInput(): boolean {
     return [...this.#edits.values()].some((edit) => (isOnPage(edit) || this.#isHeldByBlock(edit)) && hasInput(edit));
+  }
+
+  isBlurring(): boolean {
+    return isRunning(this.#action) && ['blur', 'focusout'].includes(this.#action?.event.type ?? '');
   }
 
   setBlocked(status: object, isBlocked: boolean): void {

@@ -1,5 +1,5 @@
 /** What `edited-fields.ts` remembers of a field or a form, and the rules for how long that counts. */
-import { contentOf, isRichText } from './field-values.ts';
+import { contentOf, isChooser, isRichText } from './field-values.ts';
 import { isReloadSafe, type Operation } from './form-controls.ts';
 
 /** An event that may lead to calls of `submit`. One refusal outweighs any accepted command. */
@@ -62,4 +62,10 @@ export function hasInput(edit: Edit): boolean {
   if (edit.kind === 'input' && !field.isConnected && isRichText(field)) return true;
   const content = contentOf(field);
   return content !== edit.original && (content !== '' || edit.isEmptiedByUser);
+}
+
+/** Whether the status counts an edit. A choice outside a form, such as a filter or a role, usually acts at once. */
+export function isShownAsUnsaved(edit: Edit): boolean {
+  const { kind, field, form } = edit;
+  return kind === 'input' && field.isConnected && (form !== null || !isChooser(field)) && hasInput(edit);
 }

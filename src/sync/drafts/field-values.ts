@@ -3,6 +3,10 @@
 export const isToggle = (field: Element): field is HTMLInputElement =>
   field instanceof HTMLInputElement && ['checkbox', 'radio'].includes(field.type);
 
+/** Whether a field offers values to choose from, and takes neither text nor a file. */
+export const isChooser = (field: Element): boolean =>
+  isToggle(field) || field.matches('select, input[type=range], input[type=color]');
+
 export const isRichText = (field: Element): field is HTMLElement =>
   field instanceof HTMLElement && field.isContentEditable && !('value' in field);
 
