@@ -1,7 +1,7 @@
 import { useDraggable } from '@dnd-kit/react';
 import { type KeyboardEvent, memo, useRef } from 'react';
 import { flushSync } from 'react-dom';
-import { type Card, maxTextLength } from './board.ts';
+import type { Card } from './board.ts';
 import { dragHelpId } from './dragging.tsx';
 import { isComposing, useDraft, useSync } from './sync.ts';
 
@@ -68,7 +68,6 @@ export const CardView = memo(function CardView({ card }: { card: Card }) {
           data-reload-safe
           aria-label="Card text"
           className="is-draft"
-          maxLength={Math.max(maxTextLength, text.length)}
           value={draft.text}
           onChange={({ target }) => draft.type(target.value)}
           onBlur={draft.save}

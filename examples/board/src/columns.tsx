@@ -2,7 +2,7 @@
 import { DragDropProvider, useDroppable } from '@dnd-kit/react';
 import { useVersions } from 'flotilla/react';
 import { memo, type SubmitEvent } from 'react';
-import { type Card, type ColumnId, columnIds, columnRules, maxTextLength } from './board.ts';
+import { type Card, type ColumnId, columnIds, columnRules } from './board.ts';
 import { CardView } from './card.tsx';
 import { Announcer, dragSettings, useDragging } from './dragging.tsx';
 import { useReplicated } from './group.ts';
@@ -70,7 +70,6 @@ function NewCard({ column }: { column: ColumnId }) {
         aria-label={`New card in ${columnRules[column].name}`}
         placeholder="Add a card"
         data-reload-safe
-        maxLength={maxTextLength}
         className={draft.text === undefined ? '' : 'is-draft'}
         value={draft.text ?? ''}
         onChange={({ target }) => (target.value === '' ? draft.discard() : draft.type(target.value))}

@@ -68,7 +68,7 @@ export function useDragging(columns: Columns) {
     const to = findCard(now, id);
     if (!from || !to || (from.column === to.column && from.before === to.before)) return;
     const before = cardAfterDrop(id, now[to.column], columns[to.column]);
-    submit({ op: 'move', id, from: from.column, to: to.column, before });
+    submit({ op: 'move', id, from: from.column, to: to.column, before, label: from.card.text });
   }
 
   useDragDropMonitor({

@@ -52,3 +52,10 @@ test("another user's edit is replaced only if the user asks for it", () => {
     'Remove “B”?',
   ]);
 });
+
+test('a new order is offered only if the copy has made it', () => {
+  const reorder: Command = { op: 'move', id: 'b', from: 'todo', to: 'todo', before: 'a' };
+  expect(offered([reorder], [])).toEqual(['Move “b” within To do']);
+  expect(offered([], [reorder])).toEqual([]);
+  expect(offered([reorder], [reorder])).toEqual([]);
+});

@@ -1,6 +1,7 @@
 /** Compares the shared board with a copy that a recovery has left in this browser. */
 import type { GroupCopy, LostChange } from 'flotilla';
 import { type Board, columnIds, columnRules, type Command } from './board.ts';
+import { cardsInOrder } from './order.ts';
 
 export function cardsById({ columns }: Board) {
   const cards = columnIds.flatMap((column) => columns[column].map((card) => ({ ...card, column })));
@@ -46,7 +47,25 @@ export function lostChanges(board: Board, copy: Board, { commands, isComplete }:
     if (ours.column !== column) {
       const label = `Move “${ours.text}” to ${columnRules[ours.column].name}`;
       const isSure = history.some((command) => command.op === 'move' && command.from === column);
-      offer({ op: 'move', id, from: column, to: ours.column, before: null }, label, isSure, has('move'));
+      offer(
+        { op: 'move', id, from: column, to: ours.column, before: null, label: ours.text },
+        label,
+        isSure,
+        has('move'),
+      );
+    }
+  }
+
+  for (const column of columnIds) {
+    const shared = copy.columns[column].filter(({ id }) => theirCards.get(id)?.column === column);
+    if (cardsInOrder(shared, board.columns[column]).size === shared.length) continue;
+    // Only the copy's own moves are offered, each to the place before the next card that it has not moved.
+    const isMoved = (id: string) => histories.get(id)?.some(({ op }) => op === 'move');
+    for (const [index, { id, text }] of shared.entries()) {
+      if (!isMoved(id)) continue;
+      const before = shared.slice(index).find((card) => !isMoved(card.id))?.id ?? null;
+      const label = `Move “${text}” within ${columnRules[column].name}`;
+      offer({ op: 'move', id, from: column, to: column, before, label: text }, label, true, true);
     }
   }
 

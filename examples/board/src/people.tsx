@@ -24,16 +24,18 @@ function cursorAt({ type, x, y }: PointerEvent) {
 export function People() {
   const group = useGroup();
   const [name, setName] = useName();
+  const shownName = name.slice(0, maxNameLength).replace(/\p{Surrogate}$/u, ''); // never half an emoji
   const others = usePresence(({ others }) => others.map(({ member, value }) => ({ member, name: value.name })));
 
   useEffect(() => {
-    const publish = (event?: PointerEvent) => group.presence.set({ name, cursor: event ? cursorAt(event) : null });
+    const publish = (event?: PointerEvent) =>
+      group.presence.set({ name: shownName, cursor: event ? cursorAt(event) : null });
     const listening = new AbortController();
     publish();
     document.documentElement.addEventListener('pointermove', publish, { signal: listening.signal, capture: true });
     document.documentElement.addEventListener('pointerleave', publish, { signal: listening.signal });
     return () => listening.abort();
-  }, [group, name]);
+  }, [group, shownName]);
 
   return (
     <div className="people">
@@ -48,10 +50,10 @@ export function People() {
         aria-label="Your name"
         placeholder="Your name"
         data-reload-safe
-        maxLength={maxNameLength}
         value={name}
         onChange={({ target }) => setName(target.value)}
       />
+      {name !== shownName && <small role="alert">Others see only the first {maxNameLength} characters.</small>}
     </div>
   );
 }

@@ -32,3 +32,13 @@ test('cards return to their places, and newer cards stay', async () => {
 test('a card that another user has just restored is neither repeated nor overwritten', async () => {
   expect(await restored(boardOf('abc'), boardOf(''), boardOf('aB'))).toEqual({ board: boardOf('aBc'), refused: 1 });
 });
+
+test.each([
+  ['bcda', 1],
+  ['dabc', 1],
+  ['badc', 2],
+  ['dcba', 3],
+])('the order returns with the fewest moves: %s', async (order, moves) => {
+  expect(differences(boardOf(order), boardOf('abcd'))).toHaveLength(moves);
+  expect(await restored(boardOf('abcd'), boardOf(order))).toEqual({ board: boardOf('abcd'), refused: 0 });
+});

@@ -2,6 +2,7 @@
 import type { RaftError } from 'flotilla';
 import { type Board, columnIds, columnRules, type Command } from './board.ts';
 import { cardsById } from './lost-changes.ts';
+import { cardsInOrder } from './order.ts';
 import { firstColumn, retry } from './retry.ts';
 
 /** `text` is what the earlier version had, and `detail` says what has become of it. */
@@ -15,9 +16,10 @@ export function differences(board: Board, earlier: Board) {
     found.push({ key: `${command.op} ${'id' in command ? command.id : ''}`, text, detail, command });
   }
 
-  // Backwards, so that `before` is the next card that has stayed in its column.
+  // Backwards, so that `before` is the next card that has stayed in its place.
   for (const to of columnIds.toReversed()) {
     const { name } = columnRules[to];
+    const stayed = cardsInOrder(earlier.columns[to], board.columns[to]);
     let before: string | null = null;
     for (const card of earlier.columns[to].toReversed()) {
       const { id, text } = card;
@@ -29,8 +31,9 @@ export function differences(board: Board, earlier: Board) {
       }
       const { column: from, text: was } = now;
       if (was !== text) offer(text, `Changed to “${was}”`, { op: 'edit', id, text, was, isUndo: true });
-      if (from === to) before = id;
-      else offer(text, `Moved from ${name} to ${columnRules[from].name}`, { op: 'move', id, from, to, before });
+      const detail = from === to ? `Reordered in ${name}` : `Moved from ${name} to ${columnRules[from].name}`;
+      if (stayed.has(id)) before = id;
+      else offer(text, detail, { op: 'move', id, from, to, before, label: text });
     }
   }
   const { title } = earlier;

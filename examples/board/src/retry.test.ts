@@ -30,3 +30,15 @@ test('a refused text becomes a card in the first column, and replaces none', () 
     expect(columns).toMatchObject({ todo: [{ text: 'x' }], doing: full.columns.doing });
   }
 });
+
+const edit = (id: string, was: string, text: string): Command => ({ op: 'edit', id, was, text });
+
+test.each<[string, Command[], string[]]>([
+  ['a new card', [add('x'), edit('x', 'x', 'y'), edit('x', 'y', 'z')], ['a', 'b', 'z']],
+  ['a removed card', [edit('x', 'x', 'y'), edit('x', 'y', 'z')], ['z', 'a', 'b']],
+  ['a changed card', [edit('a', 'x', 'y'), edit('a', 'y', 'z')], ['z', 'a', 'b']],
+  ['a changed card, then its removal', [edit('a', 'x', 'y'), { op: 'remove', id: 'a', was: 'y' }], ['a', 'b']],
+])('several changes leave only the last text: %s', (_, commands, texts) => {
+  const { columns } = commands.reduce((board, command) => run(board, [retry({ command, text: '' }, board)!]), start);
+  expect([...columns.todo, ...columns.doing].map(({ text }) => text)).toEqual(texts);
+});

@@ -1,9 +1,24 @@
 /** Fits a refused or lost change to the board as it is now. */
-import { type Board, type Command, findCard } from './board.ts';
+import { type Board, type ColumnId, columnRules, type Command, findCard } from './board.ts';
 
 /** The first column has no limit, and a new card overwrites nobody's text. */
 export const firstColumn = { to: 'todo', before: null } as const;
-const newCard = (text: string): Command => ({ op: 'add', id: crypto.randomUUID(), text, ...firstColumn });
+const newCard = (text: string, id: string = crypto.randomUUID()): Command => ({ op: 'add', id, text, ...firstColumn });
+const hasRoom = ({ columns }: Board, to: ColumnId) => columns[to].length < (columnRules[to].limit ?? Infinity);
+
+/** The id of the new card that gets a refused text. It is no random one, so that the user's later changes find it. */
+const copyId = (id: string) => `+${id.slice(1)}`;
+
+/** Fits an edit. A card keeps its id where it can, so that several edits of it end in one card. */
+function retryEdit(command: Extract<Command, { op: 'edit' }>, { columns }: Board): Command | null {
+  const { id, text, was } = command;
+  const [card, copy] = [id, copyId(id)].map((each) => findCard(columns, each)?.card);
+  if (card?.text === text || copy?.text === text) return null;
+  const unchanged = [card, copy].find((each) => each?.text === was);
+  if (unchanged) return { ...command, id: unchanged.id };
+  if (!card) return newCard(text, id);
+  return copy ? newCard(text) : newCard(text, copyId(id));
+}
 
 /** Returns null only if the board has the change, because Flotilla then deletes it. */
 export function retry(change: { command: Command | undefined; text: string }, board: Board): Command | null {
@@ -14,14 +29,18 @@ export function retry(change: { command: Command | undefined; text: string }, bo
     case 'rename':
       return board.title === command.title ? null : { ...command, was: board.title };
     case 'add':
+      if (found) return found.card.text === command.text ? null : newCard(command.text);
+      return hasRoom(board, command.to) ? command : { ...command, ...firstColumn };
     case 'edit':
-      if (found?.card.text === command.text) return null;
-      return command.op === 'add' && !found ? { ...command, ...firstColumn } : newCard(command.text);
+      return retryEdit(command, board);
     case 'move':
       if (found?.column === command.to && found.before === command.before) return null;
       return { ...command, from: found?.column ?? command.from };
-    case 'remove':
+    case 'remove': {
+      const copy = findCard(board.columns, copyId(command.id))?.card;
+      if (copy?.text === command.was) return { ...command, id: copy.id };
       return found && { ...command, was: found.card.text };
+    }
     default:
       return command;
   }

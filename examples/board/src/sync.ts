@@ -25,7 +25,10 @@ function commandOf({ id, field, text: typed, was }: DraftText, board: Board): Co
 
 function describe(command: Command) {
   if (command.op === 'rename') return command.title;
-  if (command.op === 'move') return `Move a card to ${columnRules[command.to].name}`;
+  if (command.op === 'move') {
+    const card = command.label === undefined ? 'a card' : `“${command.label}”`;
+    return `Move ${card} ${command.from === command.to ? 'within' : 'to'} ${columnRules[command.to].name}`;
+  }
   if (command.op === 'remove') return `Remove “${command.was}”`;
   return 'text' in command ? command.text : undefined;
 }
@@ -46,7 +49,10 @@ export const syncOptions: SyncOptions<Board, Command> = {
 /** Returns the open board's tracker, which submits changes. The component does not render when the status changes. */
 export const useSync = () => trackSync(useGroup());
 
-/** Returns a field's draft. Mark the field with `data-reload-safe`, because its text now survives a reload. */
+/**
+ * Returns a field's draft. Mark the field with `data-reload-safe`, because its text now survives a reload. Give it no
+ * `maxLength`, which cuts a pasted text silently: the reducer refuses a long text, which then stays in its field.
+ */
 export function useDraft(field: string) {
   const { subscribe, getSnapshot, type, save, discard } = useSync().draft(field);
   return { text: useSyncExternalStore(subscribe, getSnapshot), type, save, discard };

@@ -1,6 +1,5 @@
 /** The board's title, which is edited in place. */
 import { useEffect } from 'react';
-import { maxTitleLength } from './board.ts';
 import { useGroup, useReplicated } from './group.ts';
 import { isComposing, useDraft } from './sync.ts';
 
@@ -21,7 +20,6 @@ export function Title() {
         data-reload-safe
         className={draft.text === undefined ? '' : 'is-draft'}
         value={draft.text ?? title}
-        maxLength={Math.max(maxTitleLength, title.length)}
         onChange={({ target }) => draft.type(target.value)}
         onBlur={draft.save}
         onKeyDown={(event) => {
