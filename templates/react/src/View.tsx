@@ -17,7 +17,7 @@ export function View({ isBlocked }: { isBlocked: boolean }) {
   const sync = trackSync(group, {
     noun: 'guest list',
     // A change that is refused later is listed with these words.
-    describe: (command) => (command.op === 'join' ? `Sign up ${command.name}` : 'Remove a guest'),
+    describe: ({ op, name = 'a guest' }) => (op === 'join' ? `Sign up ${name}` : `Remove ${name}`),
   });
   // The draft keeps the form across reloads and crashes. `edit` fills it from a change that was refused later.
   // Put every field in it: `data-reload-safe` lets a deployment reload the page while the form is half-typed.
@@ -79,7 +79,7 @@ export function View({ isBlocked }: { isBlocked: boolean }) {
               <li key={id}>
                 <b>{name}</b>
                 <small>{seats === 1 ? '1 seat' : `${seats} seats`}</small>
-                <button aria-label={`Remove ${name}`} onClick={() => sync.submit({ op: 'remove', id })}>
+                <button aria-label={`Remove ${name}`} onClick={() => sync.submit({ op: 'remove', id, name })}>
                   Remove
                 </button>
               </li>

@@ -1,8 +1,11 @@
 import { createElement, StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { App } from './App.tsx';
+import { guardDoubleClick } from './double-click.ts';
 import { showFailure } from './group.ts';
 import './style.css';
+
+addEventListener('click', guardDoubleClick, { capture: true });
 
 const root = createRoot(document.querySelector('#root')!, { onUncaughtError: showFailure });
 root.render(createElement(StrictMode, null, createElement(App)));

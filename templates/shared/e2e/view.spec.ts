@@ -19,6 +19,14 @@ test('the form explains a mistake, and keeps its draft across a reload', async (
   await expect(page.getByLabel('Seats')).toHaveValue(String(maxSeats + 1));
 });
 
+test('a double click removes one guest', async ({ page }) => {
+  await page.goto('/');
+  for (const name of ['Ann', 'Ben']) await signUp(page, name, 1);
+  await page.getByRole('button', { name: 'Remove Ann' }).dblclick({ delay: 50 });
+  await expect(page.getByText('All changes are saved')).toBeVisible();
+  await expect(page.getByRole('listitem')).toHaveText([/Ben/]);
+});
+
 test('two users want the same seats: one gets them, and the other edits the form', async ({ cluster }) => {
   const group = await cluster({ machine, url: '/', members: 2, isolation: 'browser', failOnPageErrors: true });
   const [ann, ben] = group.members;

@@ -17,7 +17,7 @@
     trackSync(group, {
       noun: 'guest list',
       // A change that is refused later is listed with these words.
-      describe: (command) => (command.op === 'join' ? `Sign up ${command.name}` : 'Remove a guest'),
+      describe: ({ op, name = 'a guest' }) => (op === 'join' ? `Sign up ${name}` : `Remove ${name}`),
     });
   });
   // The draft keeps the form across reloads and crashes. `edit` fills it from a change that was refused later.
@@ -65,7 +65,7 @@
         <li>
           <b>{name}</b>
           <small>{seats === 1 ? '1 seat' : `${seats} seats`}</small>
-          <button aria-label="Remove {name}" onclick={() => trackSync(group).submit({ op: 'remove', id })}>
+          <button aria-label="Remove {name}" onclick={() => trackSync(group).submit({ op: 'remove', id, name })}>
             Remove
           </button>
         </li>

@@ -19,7 +19,7 @@ watchEffect(() =>
   trackSync(group, {
     noun: 'guest list',
     // A change that is refused later is listed with these words.
-    describe: (command) => (command.op === 'join' ? `Sign up ${command.name}` : 'Remove a guest'),
+    describe: ({ op, name = 'a guest' }) => (op === 'join' ? `Sign up ${name}` : `Remove ${name}`),
   }),
 );
 // The draft keeps the form across reloads and crashes. `edit` fills it from a change that was refused later.
@@ -64,7 +64,9 @@ function signUp() {
       <li v-for="{ id, name, seats } in state.guests" :key="id">
         <b>{{ name }}</b>
         <small>{{ seats === 1 ? '1 seat' : `${seats} seats` }}</small>
-        <button :aria-label="`Remove ${name}`" @click="trackSync(group).submit({ op: 'remove', id })">Remove</button>
+        <button :aria-label="`Remove ${name}`" @click="trackSync(group).submit({ op: 'remove', id, name })">
+          Remove
+        </button>
       </li>
     </ul>
   </section>
