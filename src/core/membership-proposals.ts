@@ -33,6 +33,11 @@ export interface MembershipOptions {
    * @internal
    */
   readonly isEviction?: boolean;
+  /**
+   * False refuses an otherwise valid change with `not-caught-up`, because its voters have yet to respond (V12).
+   * @internal
+   */
+  readonly isConfirmed?: boolean;
 }
 
 export type MembershipRefusal =
@@ -83,7 +88,7 @@ function propose(
   replica: RaftState,
   change: MembershipChange,
   steps: readonly MembershipStep[],
-  { ifVersion: expected = null, reason, isEviction = false }: MembershipOptions,
+  { ifVersion: expected = null, reason, isEviction = false, isConfirmed = true }: MembershipOptions,
 ): MembershipResult {
   const { role, configuration, log, rules } = replica;
   if (role.name !== 'leader') return { accepted: false, reason: 'not-leader' };
@@ -99,7 +104,8 @@ function propose(
   // the change first.
   if (decidesAlone(replica, role) && !isVoter(next, replica.id)) return { accepted: false, reason: 'no-voter-left' };
   if (!steps.every((step) => mayAdd(replica, next, step))) return { accepted: false, reason: 'excluded' };
-  if (!steps.every((step) => mayPromote(replica, role, step))) return { accepted: false, reason: 'not-caught-up' };
+  const isReady = isConfirmed && steps.every((step) => mayPromote(replica, role, step));
+  if (!isReady) return { accepted: false, reason: 'not-caught-up' };
   const removed = isEviction ? configuration.removed : next.removed;
   return { accepted: true, index: appendChange(replica, role, change, { ...next, removed }, reason) };
 }

@@ -453,14 +453,16 @@ describe('a change of membership', () => {
     expect(kindOf(tabs.leader, fourth)).toBe('voter');
   });
 
-  test('times out as unknown without a quorum, and succeeds when retried with a quorum', async () => {
+  test('times out without a quorum, as unknown if it was appended, and succeeds when retried with a quorum', async () => {
     const tabs = await Group.of(3);
     const { leader } = tabs;
     const [one, other] = tabs.groups.filter((group) => group !== leader) as [List, List];
     const numbers = [one, other].map((group) => tabs.groups.indexOf(group));
     for (const number of numbers) tabs.hosts[number]?.close();
-    const removal = leader.members.remove(other.memberId, { timeoutMs: 500 });
-    expect(await tabs.error(removal)).toMatchObject({ code: 'TIMEOUT', outcome: 'unknown' });
+    const removal = leader.members.remove(other.memberId, { timeoutMs: 200 });
+    expect(await tabs.error(removal)).toMatchObject({ code: 'NOT_CAUGHT_UP', outcome: 'not-done' });
+    const unban = leader.members.unban(other.memberId, { timeoutMs: 300 });
+    expect(await tabs.error(unban)).toMatchObject({ code: 'TIMEOUT', outcome: 'unknown' });
     const again = leader.members.remove(other.memberId, { timeoutMs: 60_000 });
     await tabs.reload(numbers[0] ?? 0);
     await tabs.outcome(again);
@@ -492,9 +494,11 @@ describe('a change of membership', () => {
     const tabs = await Group.of(3);
     const { leader } = tabs;
     for (const [i, group] of tabs.groups.entries()) if (group !== leader) tabs.hosts[i]?.close();
-    const removal = leader.members.demote(leader.memberId);
+    const demotion = leader.members.demote(leader.memberId).catch((error: unknown) => error);
+    const unban = leader.members.unban(leader.memberId);
     await tabs.pass(100);
     leader.close();
-    expect(await tabs.error(removal)).toMatchObject({ code: 'CLOSED', outcome: 'unknown' });
+    expect(await tabs.error(unban)).toMatchObject({ code: 'CLOSED', outcome: 'unknown' });
+    expect(await demotion).toMatchObject({ code: 'CLOSED', outcome: 'not-done' });
   });
 });

@@ -39,7 +39,11 @@ export const requestErrors: Readonly<Record<MembershipRequestRefusal, RequestErr
     'another membership change or a leadership transfer is in progress: retry later',
   ),
   outdated: transient('MEMBERS_CHANGED', 'the membership has changed since the request was made: check the members'),
-  'not-caught-up': transient('NOT_CAUGHT_UP', 'the member has not caught up with the log: retry later'),
+  'not-caught-up': transient(
+    'NOT_CAUGHT_UP',
+    'the member has not caught up with the log, or too few of the voters that would remain respond: ' +
+      'retry later, or demote the voters that are offline first',
+  ),
   'not-a-member': final('NOT_A_MEMBER', 'there is no such member in the group'),
   reader: final('READ_ONLY', 'the member has read-only access and cannot vote: give it write access first'),
   'cannot-lead': final('CANNOT_LEAD', 'only a voter can lead: promote the member first'),

@@ -64,7 +64,7 @@ export class MembershipRequests {
     this.#raft = service.raft;
   }
 
-  get #isWaiting(): boolean {
+  get isWaiting(): boolean {
     return this.#pending.size > 0;
   }
 
@@ -101,7 +101,7 @@ export class MembershipRequests {
   /** Sends the requests that are due toward the leader, if there is one. */
   forward(): void {
     const { contact, upstream } = this.#raft;
-    if (contact === null || upstream === null || !this.#isWaiting) return;
+    if (contact === null || upstream === null || !this.isWaiting) return;
     const { leader, term } = contact;
     const leadership = `${leader} ${term} ${upstream}`;
     const isAnother = leadership !== this.#lastLeadership;
@@ -161,7 +161,7 @@ export class MembershipRequests {
 
   /** Checks the pending requests against every configuration among the applied entries, including superseded ones. */
   applied(entries: readonly Entry[]): void {
-    if (!this.#isWaiting) return;
+    if (!this.isWaiting) return;
     for (const { kind, index, data } of entries) {
       const configuration = kind === 'configuration' ? decodeConfiguration(data, index) : null;
       if (configuration !== null) this.#checkAll(configuration, true);

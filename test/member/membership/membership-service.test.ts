@@ -15,7 +15,8 @@ function send(request: MembershipRequest, receiver: string, owners: readonly str
   const { id, raft } = cluster.member(receiver);
   const sent: GroupMessage[] = [];
   const transport: Transport = { send: (_, message) => sent.push(message) > 0 };
-  const service = new MembershipService(id, raft, transport, { mayManage: (one) => owners.includes(one) });
+  const policy = { mayManage: (one: string) => owners.includes(one) };
+  const service = new MembershipService(id, raft, transport, policy, { propose: raft.proposeMembership.bind(raft) });
   const expected = raft.configuration.version;
   service.receive({ kind: 'ChangeRequest', from: node('c'), to: id, number: 7, request, expected });
   return sent;

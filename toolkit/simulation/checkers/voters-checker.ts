@@ -1,12 +1,13 @@
 /**
  * Checks each voter change that a leader's autopilot proposes (V1 to V5, V9, V10) against the leader's connections and
- * replication progress at that moment.
+ * replication progress at that moment, and each one that a member has requested (V12).
  */
 import { neededToCommit } from '../../../src/core/two-voters.ts';
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import type { NodeId } from '../../../src/core/types.ts';
 import { accessChangeReason } from '../../../src/features/access-control/member/role-membership-policy.ts';
 import { hostOf } from '../../../src/ids.ts';
+import { requestedChangeReason } from '../../../src/member/membership/membership-service.ts';
 import { type DemotionReason, explainDecision } from '../../../src/member/membership/voter-decision.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
 import type { Fail } from './violation.ts';
@@ -26,7 +27,8 @@ export class VotersChecker {
 
   traced({ id, raft, home }: MemberRun, event: TraceEvent): void {
     if (event.name !== 'ChangeConf' || event.reason === undefined || event.change.kind === 'leave-joint') return;
-    this.changes++;
+    const isRequested = event.reason === requestedChangeReason;
+    if (!isRequested) this.changes++;
     const [step, successor] = event.change.steps;
     if (step === undefined || 'prefix' in step) return;
     const { voters } = raft.configuration;
@@ -35,6 +37,15 @@ export class VotersChecker {
     const next = isPromotion ? [...others, step.id] : others;
     if (successor?.kind === 'add-voter') next.push(successor.id);
     const isLive = (voter: NodeId): boolean => voter === id || home.linked.has(voter);
+    if (isRequested) {
+      const responds = (voter: NodeId): boolean =>
+        voter === id || (isLive(voter) && raft.progressOf(voter)?.recentlyActive === true);
+      const isChecked = next.length !== voters.length && voters.length > 1;
+      if (isChecked && 2 * next.filter(responds).length <= next.length) {
+        this.#fail('V12', `${id} leaves the voters ${next.join(' ')}, of whom no majority responds`);
+      }
+      return;
+    }
     const isDemotedAs = (reason: DemotionReason): boolean =>
       event.reason ===
       explainDecision(

@@ -13,8 +13,12 @@ import { SimulatedUsers } from './access-control-faults.ts';
 
 const maintainEveryMs = 500;
 const maxProcesses = 12;
+/** How long the operator waits for the outcome of a request. */
+const requestMs = 3000;
 /** Random changes leave at least this many voters. */
 const minVoters = 2;
+
+const stepKinds = { promote: 'add-voter', demote: 'add-learner', remove: 'remove' } as const;
 
 export interface OperatorOptions {
   /** Whether a member with a lost store rejoins under its old id. Only a mutant sets this. */
@@ -195,6 +199,31 @@ export class Operator implements GroupOperator {
     this.#ask(process, (member) => member.proposeMembership(steps, options));
   }
 
+  /**
+   * Changes one member. Beside an autopilot, it sends a request as `group.members` does (V12). Otherwise it asks the
+   * core directly, which must be safe with any voters.
+   */
+  #change(kind: keyof typeof stepKinds, id: NodeId): void {
+    const { leader: process, queue } = this.#group;
+    if (process === null || !this.#options.hasAutopilot) {
+      this.#propose(process, [{ kind: stepKinds[kind], id }]);
+      return;
+    }
+    const asked = { process, raft: process.raft };
+    this.#asked.add(asked);
+    process.run(() => {
+      const { member } = process;
+      if (member?.stopped !== null) return;
+      const cancel = member.requestChange({ kind, id }, null, (outcome) => {
+        this.#asked.delete(asked);
+        if (outcome.kind === 'done') this.membershipChanges++;
+      });
+      queue.after(requestMs, () => {
+        if (process.member === member) process.run(() => cancel('TIMEOUT', 'the operator has given up'));
+      });
+    });
+  }
+
   #ask(process: AnyProcess | null, question: (member: NonNullable<AnyProcess['member']>) => MembershipResult): void {
     if (process === null) return;
     const asked = { process, raft: process.raft };
@@ -228,15 +257,15 @@ export class Operator implements GroupOperator {
       const { learners = [] } = this.#configuration ?? {};
       const id = learners[context.choose(Math.max(1, learners.length))];
       if (id === undefined) return null;
-      this.#propose(this.#group.leader, [{ kind: 'add-voter', id }]);
+      this.#change('promote', id);
       return this.#group.process(id);
     },
-    demote: (context) => this.#changeVoter(context, 'add-learner'),
+    demote: (context) => this.#changeVoter(context, 'demote'),
     remove: (context) => this.#changeVoter(context, 'remove'),
     'remove-leader': () => {
       const { leader } = this.#group;
       if (leader === null || !this.#isDispensable(leader.id)) return null;
-      this.#propose(leader, [{ kind: 'remove', id: leader.id }]);
+      this.#change('remove', leader.id);
       return leader;
     },
     replace: (context) => {
@@ -294,13 +323,13 @@ export class Operator implements GroupOperator {
     },
   };
 
-  #changeVoter(context: FaultContext, kind: 'remove' | 'add-learner'): AnyProcess | null {
+  #changeVoter(context: FaultContext, kind: 'remove' | 'demote'): AnyProcess | null {
     const { voters = [] } = this.#configuration ?? {};
     const id = voters[context.choose(Math.max(1, voters.length))];
     if (id === undefined || !this.#isDispensable(id)) return null;
     const process = this.#group.process(id);
-    if (kind === 'add-learner' && context.choose(2) === 0) this.#resign(process);
-    else this.#propose(this.#group.leader, [{ kind, id }]);
+    if (kind === 'demote' && context.choose(2) === 0) this.#resign(process);
+    else this.#change(kind, id);
     return process;
   }
 

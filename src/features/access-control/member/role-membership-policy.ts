@@ -5,9 +5,10 @@
  */
 import { isVoter, membersOf, type MemberStep, votersOf } from '../../../core/configuration.ts';
 import type { Raft } from '../../../core/raft.ts';
-import type { Configuration, Index, NodeId } from '../../../core/types.ts';
+import type { Configuration, NodeId } from '../../../core/types.ts';
 import { hostOf } from '../../../ids.ts';
 import type { AccessTable } from '../table/access-table.ts';
+import type { MajorityCheck } from '../../../member/membership/majority-check.ts';
 import type { MemberFacts } from '../../../member/membership/member-facts.ts';
 import type { MembershipPolicy } from '../../../member/member-policy.ts';
 import { type LeaderLog, UnappliedOperations } from './unapplied-operations.ts';
@@ -16,17 +17,16 @@ import { type LeaderLog, UnappliedOperations } from './unapplied-operations.ts';
 export const accessChangeReason = 'a user was removed or changed role';
 
 interface RoleMembershipPolicyInit {
-  readonly raft: LeaderLog & Pick<Raft, 'configuration' | 'role' | 'progressOf' | 'proposeMembership'>;
+  readonly raft: LeaderLog & Pick<Raft, 'configuration' | 'role'>;
   readonly table: AccessTable;
 }
 
 type SampleMembers = () => readonly MemberFacts[] | null;
+type Check = Pick<MajorityCheck, 'propose'>;
 
 export class RoleMembershipPolicy implements MembershipPolicy {
   readonly #init: RoleMembershipPolicyInit;
   readonly #unapplied: UnappliedOperations;
-  /** The applied index at which the leader noticed that a voter must be demoted or removed; null if none must. */
-  #dueAt: Index | null = null;
 
   constructor(init: RoleMembershipPolicyInit) {
     this.#init = init;
@@ -60,45 +60,27 @@ export class RoleMembershipPolicy implements MembershipPolicy {
   }
 
   /** Proposes the next membership change that users' roles require. Returns whether a change was proposed. */
-  reconcile(sampleMembers: SampleMembers): boolean {
+  reconcile(sampleMembers: SampleMembers, check: Check): boolean {
     const { raft, table } = this.#init;
     const { configuration, appliedIndex, role } = raft;
-    if (role !== 'leader') this.#dueAt = null;
     // Wait until the table is as new as the configuration: every member was admitted by an earlier entry.
     if (!table.isEnabled || role !== 'leader' || appliedIndex < configuration.version) return false;
     const steps = membersOf(configuration).flatMap((id) => stepFor(configuration, table, id) ?? []);
-    const ofVoters = steps.filter(({ id }) => isVoter(configuration, id));
-    const others = steps.filter((step) => !ofVoters.includes(step));
-    const next = others.length > 0 ? others : this.#nextOfVoters(ofVoters, sampleMembers);
-    if (next.length === 0) return false;
-    const result = raft.proposeMembership(next, { reason: accessChangeReason });
-    if (result.accepted || result.reason !== 'no-voter-left') return result.accepted;
-    const replacement = sampleMembers()?.find(
-      ({ isVoter: votes, mayVote, liveness: presence, isCaughtUp }) =>
-        !votes && mayVote && presence.kind === 'here' && isCaughtUp,
-    );
-    return replacement !== undefined && raft.proposeMembership([{ kind: 'add-voter', id: replacement.id }]).accepted;
+    const ofLearners = steps.filter(({ id }) => !isVoter(configuration, id));
+    if (ofLearners.length > 0) return check.propose(ofLearners, { reason: accessChangeReason }).accepted;
+    // One vote at a time. If a silent voter prevents every step, the voter policy demotes it first.
+    return steps.some((step) => takeVote(step, sampleMembers, check));
   }
+}
 
-  /**
-   * Selects at most one step that takes away a vote, and only if a majority of the remaining voters is responsive,
-   * because the group would otherwise stall. A voter is responsive if it has acknowledged the entry that made the
-   * change necessary. An unreachable voter never does, and the voter policy demotes it first.
-   */
-  #nextOfVoters(steps: readonly MemberStep[], sampleMembers: SampleMembers): readonly MemberStep[] {
-    const { raft } = this.#init;
-    const dueAt = steps.length === 0 ? null : (this.#dueAt ?? raft.appliedIndex);
-    this.#dueAt = dueAt;
-    if (dueAt === null) return [];
-    const isResponsive = ({ id, isLeader, liveness: presence }: MemberFacts): boolean =>
-      isLeader || (presence.kind === 'here' && (raft.progressOf(id)?.match ?? 0) >= dueAt);
-    const voters = (sampleMembers() ?? []).filter((member) => raft.configuration.voters.includes(member.id));
-    const step = steps.find(({ id }) => {
-      const left = voters.filter((voter) => voter.id !== id);
-      return left.length === 0 || 2 * left.filter(isResponsive).length > left.length;
-    });
-    return step === undefined ? [] : [step];
-  }
+/** Proposes a step that takes away a vote or, if that is the last one, the promotion of a successor. */
+function takeVote(step: MemberStep, sampleMembers: SampleMembers, check: Check): boolean {
+  const result = check.propose([step], { reason: accessChangeReason });
+  if (result.accepted || result.reason !== 'no-voter-left') return result.accepted;
+  const successor = sampleMembers()?.find(
+    ({ isVoter: votes, mayVote, liveness, isCaughtUp }) => !votes && mayVote && liveness.kind === 'here' && isCaughtUp,
+  );
+  return successor !== undefined && check.propose([{ kind: 'add-voter', id: successor.id }]).accepted;
 }
 
 /**
