@@ -341,6 +341,25 @@ describe('P50 a removal that the recovery has undone', () => {
     expect(namesAt(phone), ben.group.status().problem).toEqual(['Ann', 'Ben']);
   });
 
+  test('lets an editor work through a peer while the removed user leads, and join afterwards', async () => {
+    const scene = await openClub();
+    const { club, ben, di, phone } = scene;
+    await recoverFromDi(scene, removeDi(scene));
+    await club.pass(3000);
+    await club.outcome(phone.group.members.promote(di.group.memberId));
+    await club.outcome(phone.group.members.transferLeadership(di.group.memberId));
+    await ben.open();
+    await club.pass(15_000);
+    await ben.say('through a peer');
+    expect(isConnected(di, ben)).toBe(false);
+    const { phase, cause, problem } = ben.group.status();
+    expect({ phase, cause }).toEqual({ phase: 'running', cause: undefined });
+    expect(problem).toMatch(/^a removed device of Di has access again/);
+
+    await club.outcome(phone.group.users.remove(di.user));
+    await club.until(() => phone.group.members.list.some(({ id }) => id === ben.group.memberId), 'the admission', 20);
+  });
+
   test('is repeated by an editor for his own replaced link', async () => {
     const scene = await openClub();
     const { club, ben } = scene;
