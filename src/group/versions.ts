@@ -5,8 +5,9 @@ import type { PersonId } from '../ids.ts';
 /** How the machine version of this tab's code relates to those of the group and the other tabs. */
 export interface Versions {
   /**
-   * The highest machine version among the connected tabs, if it is above this code's; otherwise null. Servers do not
-   * count. An upgrade may be waiting for this tab, so offer a reload. After a rollback, a reload does not get it.
+   * The highest machine version among the tabs that are connected to this one or to its server, if it is above this
+   * code's; otherwise null. Servers do not count.
+   * An upgrade may be waiting for this tab, so offer a reload. After a rollback, a reload does not get it.
    */
   readonly newer: number | null;
   /** Set while the group runs an earlier version than this code, whose rules are therefore not in force; else null. */
@@ -41,7 +42,7 @@ export interface AwaitedVoter {
   readonly id: NodeId;
   /** The last `name` in the voter's presence, or else its user's name; null if there is none. */
   readonly name: string | null;
-  /** True if the voter is connected with older code. An offline voter's version is unknown. */
+  /** True if the voter is online with older code, also if only the server reaches it. An offline voter's version is unknown. */
   readonly isConnected: boolean;
   /** Whether the voter runs in another tab of this browser. */
   readonly isSameBrowser: boolean;

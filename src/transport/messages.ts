@@ -530,6 +530,25 @@ export interface OutdatedPeers extends Route {
   readonly count: number;
 }
 
+/** A voter that is linked to a server, and the machine version of its code. */
+export interface LinkedVoter {
+  readonly member: NodeId;
+  readonly tab: NodeId;
+  readonly machineVersion: number;
+}
+
+/** The most voters that `PageVersions` lists. */
+export const maxLinkedVoters = 64;
+
+/** The machine versions of the pages that are linked to a server (U8). Replaces the last one. */
+export interface PageVersions extends Route {
+  readonly kind: 'PageVersions';
+  /** The highest version of any page; 0 if none is ahead of another page or of the group. */
+  readonly newest: number;
+  /** Empty if `newest` is 0. */
+  readonly voters: readonly LinkedVoter[];
+}
+
 export type RecoveryMessage =
   | SplitReport
   | LogRequest
@@ -549,5 +568,6 @@ export type GroupMessage =
   | Secrets
   | SignOuts
   | OutdatedPeers
+  | PageVersions
   | Compression
   | RecoveryMessage;

@@ -9,18 +9,19 @@ import type { GroupStatus } from '../../group/status.ts';
 import type { AwaitedOwner, AwaitedVoter, PendingUpgrade, Versions } from '../../group/versions.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { FeatureMessage, GroupFeature } from '../../host/feature.ts';
-import type { AdmittedLink } from '../../host/group-links.ts';
 import { haveSameHost, type HostId, hostOf } from '../../ids.ts';
 import { isLogOnly } from '../../machine/log-command.ts';
 import { differenceOf } from '../../machine/plain-difference.ts';
 import type { PeerStatus } from '../../member/peer-reports.ts';
 import { describeUpgrade } from './describe-upgrade.ts';
+import type { AnnouncedVersions } from './page-versions.ts';
 
 /** How long the application has to call `upgrade`. */
 const upgradeWarningMs = 60_000;
 
 /** What the watch needs from the other features. */
 export interface VersionSources {
+  readonly announced: AnnouncedVersions;
   readonly presence: { nameOf(tab: NodeId): string | null };
   readonly users: {
     nameOf(device: HostId): string | null;
@@ -56,10 +57,10 @@ export class VersionWatch implements GroupFeature {
     return versions;
   }
 
-  onMessage({ kind }: FeatureMessage, { admission }: AdmittedLink): boolean {
-    if (kind !== 'Presence') return true;
-    const voter = this.#last?.versions.pendingUpgrade?.voters.find(({ id }) => id === admission.member);
-    if (voter !== undefined && voter.name !== this.#nameOf(voter.id)) this.#context.group.control.changed();
+  onMessage({ kind }: FeatureMessage): boolean {
+    if (kind !== 'Presence' && kind !== 'RelayedPresence') return true;
+    const voters = this.#last?.versions.pendingUpgrade?.voters ?? [];
+    if (voters.some(({ id, name }) => name !== this.#nameOf(id))) this.#context.group.control.changed();
     return true;
   }
 
@@ -91,7 +92,7 @@ export class VersionWatch implements GroupFeature {
   /** Looks at the links and not at the members, because a secondary tab or an observer is no member. */
   #findNewer(): number | null {
     const { machine, replicas } = this.#context;
-    let newest = machine.version;
+    let newest = this.#sources.announced.newest;
     for (const { admission } of replicas.networked.connections.links) {
       if (!isLogOnly(admission.machineVersion)) newest = Math.max(newest, admission.machineVersion);
     }
@@ -110,7 +111,7 @@ export class VersionWatch implements GroupFeature {
   #awaitedVoters({ member: { members, leader }, absent, quorum }: GroupStatus): readonly AwaitedVoter[] {
     const { machine, replicas } = this.#context;
     const { id: self } = replicas.visible.member;
-    const voters = members.filter(({ kind }) => kind === 'voter');
+    const voters = members.filter(({ kind }) => kind === 'voter').map((voter) => this.#withAnnouncement(voter));
     // A server supports every version. If it is away, it hibernates or `status().cause` says so.
     const lacksVersion = ({ id, machineVersion }: PeerStatus): boolean =>
       machineVersion === null ? !replicas.visible.lastSeen.wasServer(id) : machineVersion < machine.version;
@@ -135,13 +136,17 @@ export class VersionWatch implements GroupFeature {
       }));
   }
 
+  /** Returns a voter as a server sees it, if this tab has no link to it. */
+  #withAnnouncement(voter: PeerStatus): PeerStatus {
+    const announced = voter.connected ? undefined : this.#sources.announced.voter(voter.id);
+    return announced === undefined ? voter : { ...voter, connected: true, machineVersion: announced.machineVersion };
+  }
+
   #nameOf(member: NodeId): string | null {
     const { replicas, group } = this.#context;
-    const { presence, users } = this.#sources;
-    const link = replicas.networked.connections.links.newestTo(member);
-    const seen = link
-      ? presence.nameOf(link.admission.tab)
-      : group.status().absent.find(({ id }) => id === member)?.name;
+    const { announced, presence, users } = this.#sources;
+    const online = replicas.networked.connections.links.newestTo(member)?.admission ?? announced.voter(member);
+    const seen = online ? presence.nameOf(online.tab) : group.status().absent.find(({ id }) => id === member)?.name;
     return seen ?? users?.nameOf(hostOf(member)) ?? null;
   }
 }

@@ -25,7 +25,8 @@ import type { Point } from '../../identity/cloned-store.ts';
 import { isSignalingAddress } from '../../identity/invite.ts';
 import { type GroupRoom, readRooms, roomFields } from '../../identity/group-room.ts';
 import { type GroupId, isGroupId } from '../../ids.ts';
-import type { MembershipRequest, VoterPolicy } from '../messages.ts';
+import { maxVersion } from '../../machine/log-command.ts';
+import { type LinkedVoter, maxLinkedVoters, type MembershipRequest, type VoterPolicy } from '../messages.ts';
 import type { RoomOffer } from '../transport.ts';
 
 export interface Form<Value> {
@@ -393,6 +394,22 @@ export const groupRooms: Form<readonly GroupRoom[]> = {
 export const signOutNotices: Form<readonly SignOutNotice[]> = {
   write: (fields, notices) => fields.push(noticeFields(notices)),
   read: (fields) => fields.record(readNotices),
+};
+
+/** One nested array, with three fields for each voter. */
+export const linkedVoters: Form<readonly LinkedVoter[]> = {
+  write: (fields, voters) =>
+    fields.push(voters.flatMap(({ member, tab, machineVersion }) => [member, tab, machineVersion])),
+  read: (fields) => {
+    const voters = fields.list((of) => ({
+      member: of.text(isNodeId),
+      tab: of.text(isNodeId),
+      machineVersion: of.integer(0, maxVersion),
+    }));
+    if (voters.length > maxLinkedVoters)
+      throw new RangeError(`the frame lists ${voters.length} voters; the limit is ${maxLinkedVoters}`);
+    return voters;
+  },
 };
 
 export const rivalOrNull: Form<Rival | null> = {

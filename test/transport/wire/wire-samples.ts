@@ -174,6 +174,7 @@ export const groupSamples: { readonly [K in GroupMessage['kind']]: Extract<Group
     seen: 'unresolved',
   },
   OutdatedPeers: { kind: 'OutdatedPeers', from, to, count: 2 },
+  PageVersions: { kind: 'PageVersions', from, to, newest: 3, voters: [{ member: to, tab: to, machineVersion: 2 }] },
   RerunRequest: { kind: 'RerunRequest', from, to, since: 2, at: 256 },
   RerunCommands: { kind: 'RerunCommands', from, to, since: 2, at: 256, ids: ['session@5#2-4'] },
 };

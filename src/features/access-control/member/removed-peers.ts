@@ -35,5 +35,6 @@ const withheld: ReadonlySet<GroupMessage['kind']> = new Set([
   'Presence',
   'PresenceRoute',
   'RelayedPresence',
+  'PageVersions',
   'Rooms',
 ]);
