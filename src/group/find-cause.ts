@@ -13,11 +13,16 @@ import type { Cause, Connectivity } from './cause.ts';
 import type { GroupFacts } from './group-facts.ts';
 import type { SomeReplica } from './replica.ts';
 
-/** Returns why this tab is not connected to all online members; undefined if it is, as far as it knows. */
-export function connectionCause({ signaling, problem, isOffline, webRtc }: Connectivity): Cause | undefined {
+/** Returns whether a problem concerns only the direct links between pages. */
+export const isDirectLinkProblem = (problem: Connectivity['problem']): boolean =>
+  problem === 'peers-unreachable' || problem === 'permission-prompt' || problem === 'transport-unavailable';
+
+/** Returns why this tab does not reach all online members; undefined if it does, as far as it knows. */
+export function connectionCause({ signaling, problem, isOffline, webRtc, isRelayed }: Connectivity): Cause | undefined {
   // A server on this computer stays reachable while the browser is offline.
   const needsNetwork = signaling === 'connected' ? problem === 'server-unreachable' : signaling !== 'none';
   if (isOffline === true && needsNetwork) return { kind: 'offline' };
+  if (isRelayed === true && signaling === 'connected' && isDirectLinkProblem(problem)) return undefined;
   const { turnErrors, lacksIceServers, webRtcError } = webRtc ?? {};
   const needsWebRtc = signaling === 'no-webrtc' || (signaling === 'connected' && problem === 'peers-unreachable');
   if (needsWebRtc && webRtcError !== undefined) return { kind: 'no-webrtc', error: webRtcError };

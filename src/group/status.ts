@@ -272,8 +272,9 @@ function canServerContinueAlone({ members, leader, votersToSpare }: MemberStatus
   const isServer = ({ machineVersion }: PeerStatus): boolean => isLogOnly(machineVersion);
   if (!members.some((member) => member.id === leader && isServer(member))) return false;
   const voters = members.filter(({ kind }) => kind === 'voter');
-  // The leader reports `votersToSpare` only to members, so a secondary tab or an observer counts the voters itself.
-  if (!members.some(({ isSelf }) => isSelf)) return voters.filter(isServer).length >= neededToCommit(voters.length);
+  if (voters.filter(isServer).length < neededToCommit(voters.length)) return false;
+  // The leader reports `votersToSpare` only to members, and not to a secondary tab or an observer.
+  if (!members.some(({ isSelf }) => isSelf)) return true;
   const pages = voters.filter((member) => member.connected && !isServer(member));
   return pages.length <= (votersToSpare ?? 0);
 }

@@ -3,6 +3,7 @@
  * and reports the group as available for as long as that can be expected to work.
  */
 import type { Cause } from '../../group/cause.ts';
+import { isDirectLinkProblem } from '../../group/find-cause.ts';
 import { hasQuorum } from '../../group/replica.ts';
 import type { GroupStatus, HibernationStatus } from '../../group/status.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
@@ -154,7 +155,8 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
     const needsRelay = this.#needsRelay;
     this.#wasUsed = false;
     this.#presence = group.presence.self;
-    const { problem = 'peers-unreachable' } = attachment.signaling;
+    const { problem } = attachment.signaling;
+    const needsSignaling = problem !== undefined && !isDirectLinkProblem(problem);
     const status = this.#state.kind === 'awake' ? group.status() : this.#state.before;
     // A server that stays awake does not shorten the wait for its clock.
     const canCommit = status.cause === undefined || status.cause.kind === 'clock-behind';
@@ -162,7 +164,7 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
     // The latest commands may have made a group small enough for the server.
     const mayFitNow = platform.clock.now() - (this.#sinceLink?.changedAt ?? -Infinity) < remeasureMs;
     const isStranded = this.#isStranded(status) && !mayFitNow;
-    return (isIdle || isStranded) && problem === 'peers-unreachable' && !wasUsed && !needsRelay;
+    return (isIdle || isStranded) && !needsSignaling && !wasUsed && !needsRelay;
   }
 
   get #needsRelay(): boolean {
@@ -179,7 +181,7 @@ export class GroupHibernation implements GroupFeature, HibernatingGroup {
 
   get #hasUnlinkedPeer(): boolean {
     const { attachment } = this.#context;
-    return attachment.hasUnlinkedPeer?.() ?? attachment.signaling.problem === 'peers-unreachable';
+    return attachment.hasUnlinkedPeer?.() ?? isDirectLinkProblem(attachment.signaling.problem);
   }
 
   serverHibernates(): void {

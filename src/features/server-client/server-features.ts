@@ -3,7 +3,7 @@ import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import { AccountBinding } from './account-binding.ts';
 import { GroupHibernation, type RelayUse } from './group-hibernation.ts';
-import { limitLinks } from './relayed-links.ts';
+import { relayLinks } from './relayed-links.ts';
 import { ServerHosting, type ServerInvites } from './server-hosting.ts';
 import { ServerTerms } from './server-terms.ts';
 import { trackServerWatermark } from './server-watermark.ts';
@@ -31,7 +31,7 @@ export function serverFeatures(
   const hosting: ServerHosting | null = mayWrite ? new ServerHosting(context, serverKey, invites, hibernation) : null;
   const list = [
     hibernation,
-    limitLinks(context, hibernation),
+    relayLinks(context, hibernation),
     trackServerWatermark(context),
     new ServerTerms(context),
     trackServerAdmission(context, invites),

@@ -74,6 +74,8 @@ export class Visitor {
 export interface VisitorOptions {
   readonly address?: string;
   readonly hasDirectLinks?: boolean;
+  /** See `Browser.mayPrompt`. */
+  readonly mayPrompt?: boolean;
 }
 
 export class Site {
@@ -118,10 +120,11 @@ export class Site {
   }
 
   async visit(open: (host: Host) => Promise<Board>, options: VisitorOptions = {}): Promise<Visitor> {
-    const { address = office, hasDirectLinks = false } = options;
+    const { address = office, hasDirectLinks = false, mayPrompt = false } = options;
     const browser = new Browser('', await makeIdentity(), this.object.from(address), this.#webRtc, true);
     browser.computer.latencyMs = 10;
     browser.computer.blocksWebRtc = !hasDirectLinks;
+    browser.mayPrompt = mayPrompt;
     const tab = new Tab(browser);
     return new Visitor(browser, tab, await tab.run(open));
   }

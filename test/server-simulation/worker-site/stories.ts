@@ -3,6 +3,7 @@ import { defineMachine } from '../../../src/machine/reducer.ts';
 import { type HostingWorkerOptions, hostingWorker } from '../../../src/server/edge/index.ts';
 import { signalingWorker } from '../../../src/server/edge/signaling/index.ts';
 import type { Scheduler } from '../../../toolkit/world/scheduler.ts';
+import { type RelayedStories, relayedStories } from './relayed-stories.ts';
 import { type RollbackStories, rollbackStories } from './rollback-stories.ts';
 import { origin } from './simulated-object.ts';
 import { hourMs, machine, minuteMs, office, Site, type Visitor, type VisitorOptions } from './site.ts';
@@ -26,7 +27,7 @@ interface Pointing {
 type Story<Result, Argument = undefined> = (scheduler: Scheduler, argument: Argument) => Promise<Result>;
 type Numbers<Name extends string> = Record<Name, number>;
 
-export interface Stories extends RollbackStories {
+export interface Stories extends RelayedStories, RollbackStories {
   readonly workingDay: Story<
     { cards: string[]; hourly: number[] } & Numbers<'falseLeaves' | 'latestMs' | 'joinMs' | 'leaveMs'>,
     Numbers<'fromHour' | 'hours'>
@@ -185,6 +186,7 @@ const strandings: Record<Stranding, (site: Site) => Promise<{ tab: Visitor; reme
 };
 
 export const stories: Stories = {
+  ...relayedStories,
   ...rollbackStories,
 
   /** Ten tabs at one address have no direct links, and one mouse moves without a pause. */
