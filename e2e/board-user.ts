@@ -36,7 +36,7 @@ export class BoardUser {
     return this.page.getByRole('button', { name, exact: true });
   }
 
-  region(name: ColumnName | 'Refused cards'): Locator {
+  region(name: ColumnName | 'Refused cards' | 'Update'): Locator {
     return this.page.getByRole('region', { name, exact: true });
   }
 

@@ -301,6 +301,8 @@ async function deployNewReducer(week: Week, eve: BoardUser): Promise<void> {
   // One new page locks nobody out, and writes with the old reducer.
   await early.page.reload();
   await expect(early.title).toHaveValue(week.title);
+  await expect(early.region('Update')).toContainText(/waiting for .* to reload/);
+  await expect(voter.region('Update')).toContainText('A newer version is available');
   await early.add('Done', 'Print the tickets');
   saved.Done.push('Print the tickets');
   await allSee(week, ann, ben, eve);
@@ -431,13 +433,37 @@ function inFirefox(title: string, fay: FirefoxBoardUser | null, run: (fay: Firef
   return test.step(title, (step) => (fay === null ? step.skip(true, 'Firefox is not installed') : run(fay)));
 }
 
-for (const isHosted of [false, true]) {
-  test(`the starter lives through a week ${isHosted ? 'with' : 'without'} hosting @long`, async ({
-    site,
-    cluster,
-    fay,
-  }) => {
-    if (isHosted) site.applyDiffs(site.readmeSection(/host/));
+/** Without a TURN server, this policy finds no candidate, as in a network that blocks WebRTC. */
+const findNoCandidates = `window.RTCPeerConnection = class extends RTCPeerConnection {
+  constructor() { super({ iceServers: [], iceTransportPolicy: 'relay' }); }
+}`;
+
+const sites = [
+  { name: 'without hosting', isHosted: false, blocksWebRtc: false },
+  { name: 'with hosting', isHosted: true, blocksWebRtc: false },
+  { name: 'with hosting and blocked WebRTC', isHosted: true, blocksWebRtc: true },
+];
+
+function configure(site: DeployedProject, { isHosted, blocksWebRtc }: (typeof sites)[number]): void {
+  if (isHosted) site.applyDiffs(site.readmeSection(/host/));
+  if (blocksWebRtc) site.edit('index.html', '<title>', `<script>${findNoCandidates}</script><title>`);
+}
+
+/** Waits until the first attempts to connect have failed, and expects that only the diagnosis says so. */
+async function failToConnect(week: Week): Promise<void> {
+  const { ann, ben } = week;
+  for (const { member } of [ann, ben]) {
+    const diagnose = async (): Promise<string> => JSON.stringify(await member.evaluate((group) => group.diagnose()));
+    await expect.poll(diagnose, { timeout: 120_000 }).toMatch(/previous failure|"state":"(ice-failed|no-candidates)"/);
+    expect((await member.status()).link.connected, 'only the server').toHaveLength(1);
+  }
+  await allSee(week, ann, ben);
+}
+
+for (const settings of sites) {
+  const { isHosted, blocksWebRtc } = settings;
+  test(`the starter lives through a week ${settings.name} @long`, async ({ site, cluster, fay }) => {
+    configure(site, settings);
     await site.deploy();
     await expectWorkerRoutes(site.address, isHosted);
     const group = await cluster<0, unknown, unknown, unknown>({
@@ -453,6 +479,7 @@ for (const isHosted of [false, true]) {
       page.context().on('weberror', (event) => errors.push(`${name}: ${event.error().stack}`));
     };
     for (const user of [week.ann, week.ben]) collectErrors(user);
+    if (blocksWebRtc) await test.step('their browsers fail to connect', () => failToConnect(week));
     await test.step('both edit under delay', () => editUnderDelay(week));
     await test.step('Ben goes offline and reloads', () => reloadOffline(week));
     await test.step('Ben reloads while the site hangs', () => reloadWhileHanging(week));
@@ -471,7 +498,9 @@ for (const isHosted of [false, true]) {
   });
 }
 
-test("the starter's own tests pass with hosting @long", async ({ project, site }) => {
-  site.applyDiffs(site.readmeSection(/host/));
-  expect(await project.run('npm', 'test')).toMatch(/Tests +\d+ passed[\s\S]*\d+ passed/);
-});
+for (const settings of sites.filter(({ isHosted }) => isHosted)) {
+  test(`the starter's own tests pass ${settings.name} @long`, async ({ project, site }) => {
+    configure(site, settings);
+    expect(await project.run('npm', 'test')).toMatch(/Tests +\d+ passed[\s\S]*\d+ passed/);
+  });
+}
