@@ -29,15 +29,16 @@ export interface RelayedStories {
 
 type Machine = ReducerMachine<number, string, number>;
 
+const rules = {
+  name: 'board',
+  initial: 0,
+  apply: (cards: number, _card: string) => ({ state: cards + 1, result: cards + 1 }),
+};
+
 function releases(hasRoles: boolean): readonly [Machine, Machine] {
-  const rules = {
-    name: 'board',
-    initial: 0,
-    apply: (cards: number, _card: string) => ({ state: cards + 1, result: cards + 1 }),
-    ...(hasRoles && { may: 'editor' as const }),
-  };
-  const first = defineMachine({ ...rules, version: 1 });
-  return [first, defineMachine({ ...rules, version: 2, previous: first, migrate: (cards: number) => cards })];
+  const first = hasRoles ? defineMachine({ ...rules, may: 'editor' }) : defineMachine(rules);
+  const next = { ...rules, version: 2, previous: first, migrate: (cards: number) => cards };
+  return [first, hasRoles ? defineMachine({ ...next, may: 'editor' }) : defineMachine(next)];
 }
 
 const isVoter = ({ board }: Visitor): boolean =>
