@@ -28,6 +28,10 @@ test('U8 a newer page counts only until it closes', async () => {
   expect(await run('relayedRollback')).toEqual([null, 2, null]);
 });
 
+test('U8 a second tab learns of a newer page, and still knows of it after a takeover', async () => {
+  expect(await run('relayedTakeover')).toEqual([2, 2]);
+});
+
 test('U9 failing direct links are no problem, and keep no server awake', async () => {
   const cards = Array.from({ length: 6 }, () => 'saved');
   expect(await run('relayedStatus')).toEqual({ problems: [], hasHibernated: true, cards });

@@ -5,6 +5,7 @@ import type { OpeningOptions } from '../../../src/host/opening-options.ts';
 import { defineMachine, type ReducerMachine } from '../../../src/machine/reducer.ts';
 import { hostingWorker } from '../../../src/server/edge/index.ts';
 import type { Scheduler } from '../../../toolkit/world/scheduler.ts';
+import { Tab } from '../tests/simulated-tab.ts';
 import { minuteMs, Site, type Visitor } from './site.ts';
 
 /** What the old page and the new one say about versions. */
@@ -21,6 +22,8 @@ export interface RelayedStories {
   ): Promise<Record<'awake' | 'hibernating' | 'woken', VersionViews> & { afterClosing: string | undefined }>;
   /** A new page joins, and closes before the upgrade. Returns the old page's `versions.newer` in turn. */
   relayedRollback(scheduler: Scheduler): Promise<Versions['newer'][]>;
+  /** Returns `versions.newer` of an old page's second tab, before and after it has taken over the vote. */
+  relayedTakeover(scheduler: Scheduler): Promise<Versions['newer'][]>;
   /** Three people on one network write, rest and write again. */
   relayedStatus(scheduler: Scheduler): Promise<{ problems: string[]; hasHibernated: boolean; cards: string[] }>;
   /** Returns each page's `isHosted` while the server needs one of two voting pages. */
@@ -115,6 +118,19 @@ export const relayedStories: RelayedStories = {
     await ben.tab.close();
     await site.sleep(5000);
     return seen;
+  },
+
+  async relayedTakeover(scheduler) {
+    const site = new RelayedSite(scheduler);
+    const [first, second] = releases(false);
+    const ann = await site.start(first);
+    const board = await new Tab(ann.browser).run((host) => host.join(first, ann.board.invite));
+    await site.follow(ann, second);
+    await site.sleep(5000);
+    const before = board.versions.newer;
+    await ann.tab.close();
+    await site.sleep(5000);
+    return [before, board.versions.newer];
   },
 
   async relayedStatus(scheduler) {
