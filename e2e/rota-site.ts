@@ -1,6 +1,15 @@
 /** A rota in `sync-apps` as a project on the packed package, and a site that serves its deployments. */
 import { execFile } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -9,6 +18,7 @@ import { freePort } from '../scripts/shared/free-port.ts';
 import { installPackedPackage } from '../scripts/shared/packed-package.ts';
 import { at } from '../scripts/shared/pages.ts';
 import { flotilla } from '../src/vite/index.ts';
+import { isId } from '../src/vite/releases/release.ts';
 
 export class RotaSite {
   readonly #root = realpathSync(mkdtempSync(join(tmpdir(), 'flotilla-rota-')));
@@ -31,6 +41,14 @@ export class RotaSite {
     const before = readFileSync(file, 'utf8');
     if (!before.includes(text)) throw new Error(`${name} does not contain ${text}`);
     writeFileSync(file, before.replace(text, replacement));
+  }
+
+  /** Answers the question that the next release of JavaScript without a schema would ask. */
+  keepCommands(): void {
+    const folder = join(this.#root, 'releases');
+    const newest = readdirSync(folder).filter(isId).sort().at(-1);
+    mkdirSync(join(folder, 'next'));
+    writeFileSync(join(folder, `next/from-${newest}.js`), 'export function revertCommand(command) { return command; }');
   }
 
   /** Releases the rules, and makes a production build with this name. */

@@ -91,6 +91,7 @@ async function editOverOtherInput({ ben }: Story): Promise<void> {
 async function deploy(story: Story): Promise<void> {
   const { site, ann, ben, kind } = story;
   site.edit('src/rules.js', 'is full', 'is taken');
+  site.keepCommands();
   await site.release('second');
   await untilBenHasHisKind(story);
   const loadedAt = await ben.loadedAt();
