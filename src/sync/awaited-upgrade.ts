@@ -10,10 +10,27 @@ import { awaitsOwnRules, blockingError, commandOf, payloadOf } from './kept-rows
 
 const mayWait = (context: SyncContext): boolean => blockingError(context) === null && context.host.isOwnSite();
 
+/** Returns the machine version that the group runs, or that its first command would give it; null if unknown. */
+function runningVersion({ group }: SyncContext): number | null {
+  const { machine, peers, raft } = group.control.replica().member.components;
+  if (machine.version !== null || raft.leader === null) return machine.version;
+  // A replica that lags may only lack the entries that have set the version.
+  const isLagging = (peers.reportOf(raft.leader)?.applied ?? 0) > raft.appliedIndex;
+  return isLagging ? null : peers.leadersVersionLimit || null;
+}
+
+/** Returns which rules a command would get now. `unknown` while the replica is loading. */
+export function rulesInForce(context: SyncContext): 'earlier' | 'own' | 'unknown' {
+  const running = runningVersion(context);
+  if (running === null) return 'unknown';
+  return running < context.group.control.machine.version ? 'earlier' : 'own';
+}
+
 /** Returns VERSION_NOT_IN_FORCE if a command could wait, and has no equivalent in the group's earlier rules. */
 export function conversionError(context: SyncContext, command: unknown): RaftError | null {
   const { machine } = context.group.control.replica().member.components;
-  const { definition, version: running } = machine;
+  const { definition } = machine;
+  const running = runningVersion(context);
   if (running === null || running >= definition.version || !mayWait(context)) return null;
   const payload = payloadOf(context, command);
   const converted = payload && machine.underSeal(() => convertPayload(definition, payload, running));
@@ -46,7 +63,7 @@ export function needsUpgrade(
   wasBehind = false,
 ): boolean {
   if ((code !== 'REJECTED' && code !== 'VERSION_NOT_IN_FORCE') || !mayWait(context)) return false;
-  const isBehind = context.group.versions.pendingUpgrade !== null;
+  const isBehind = rulesInForce(context) === 'earlier';
   if (!isBehind && !wasBehind) return false;
   const upgraded = previewUpgraded(context, list, command);
   if (code === 'VERSION_NOT_IN_FORCE') return !(upgraded instanceof RaftError);

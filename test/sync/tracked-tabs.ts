@@ -97,12 +97,12 @@ export class TrackedTabs {
     this.#browser = new TestBrowser(time, 1);
   }
 
-  static async start(seed = 1): Promise<TrackedTabs> {
+  static async start(seed = 1, commands: readonly string[] = ['open']): Promise<TrackedTabs> {
     const time = new Tabs(seed);
     time.durability = 'strict';
     time.delayMs = 10;
     const organizer = await time.opened(time.open(0).create(firstRules, signalingUrl, { autopilot: false }));
-    await time.outcome(organizer.propose('open'));
+    for (const command of commands) await time.outcome(organizer.propose(command));
     return new TrackedTabs(time, organizer);
   }
 

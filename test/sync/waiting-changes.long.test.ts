@@ -42,6 +42,16 @@ describe('a change that needs the new rules', () => {
     expect(names()).toEqual([name]);
   });
 
+  test('is not shown either if it is the first of its group', async () => {
+    world = await TrackedTabs.start(1, []);
+    const tab = await world.open({ rules });
+    await world.time.pass(1000);
+    expect(tab.sync.submit('robot')).toEqual({});
+    await world.untilListed(tab, 'robot');
+    await world.reloadOrganizer(rules);
+    await world.time.until(() => names().includes('robot'), 'the waiting change');
+  });
+
   test.each(['Try again', 'Try all again'])('is not shown after "%s" either', async (label) => {
     const tab = await world.open({ rules });
     const robots = Array.from({ length: label === 'Try again' ? 1 : 6 }, (_, i) => `robot ${i}`);
