@@ -60,6 +60,17 @@ export function relationOf(ours: Generation, theirs: Generation): 'same' | 'earl
   return theirs.length > ours.length ? 'later' : 'earlier';
 }
 
+/** Returns a log position after which two different generations may differ: the lower of those at which they parted. */
+export function forkOf(ours: Generation, theirs: Generation): Recovery {
+  const fork = sharedLength(ours, theirs);
+  const starts = [...ours.slice(fork), ...theirs.slice(fork)];
+  return starts.reduce((one, other) => ({
+    ...other,
+    index: Math.min(one.index, other.index),
+    term: Math.min(one.term, other.term),
+  }));
+}
+
 /**
  * Returns whether a committed entry is missing from the log that a recovery started from. This uses Raft's up-to-date
  * comparison (E3): a log contains a committed entry if its last entry has a higher term, or the same term and at least

@@ -19,6 +19,8 @@ import type { HistoryStore } from './history-store.ts';
 import type { DatabaseUser } from './indexeddb/indexeddb-connection.ts';
 import type { KeptTable } from './kept-table.ts';
 import type { Authorship, LostEntries, ReplacedMember, RetainedLog } from './retained-log.ts';
+import type { KnownSide } from '../identity/known-side.ts';
+import type { PendingYield } from '../identity/pending-yield.ts';
 import type { Rival } from '../identity/rival.ts';
 import { loadFrom, type Storage, type StoredDigest, type WriteOptions } from './storage.ts';
 
@@ -124,6 +126,10 @@ export interface GroupRecord {
   readonly yielded?: { readonly member: NodeId; readonly generation: Generation };
   /** The peers that were last seen on another side of a split, and the servers that decide it (M24). @internal */
   readonly rivals?: readonly Rival[];
+  /** The sides of a split that ask nobody to yield (P55). @internal */
+  readonly sides?: readonly KnownSide[];
+  /** The user's decision to give up this side of a split (M25). @internal */
+  readonly yielding?: PendingYield | undefined;
   /**
    * The logs of members that a recovery has replaced, whose losses the application has yet to learn of.
    * @internal

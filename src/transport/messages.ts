@@ -6,6 +6,7 @@ import type { RoleName } from '../core/trace.ts';
 import type { Fetch, Index, Message, NodeId, Snapshot, Term } from '../core/types.ts';
 import type { GroupSecret } from '../identity/stored-keys.ts';
 import type { GroupRoom } from '../identity/group-room.ts';
+import type { KnownSide } from '../identity/known-side.ts';
 import type { Rival } from '../identity/rival.ts';
 import type { SignOutNotice } from '../identity/sign-out-notice.ts';
 import type { SessionId } from '../machine/log-command.ts';
@@ -511,8 +512,8 @@ export interface RerunCommands extends Omit<RerunRequest, 'kind'> {
 }
 
 /**
- * Another side that is online, and that no `Rival` describes. `rejected`: it follows a recovery that this side rejects,
- * and is asked to join this one. `unresolved`: it stays apart, and this side cannot tell which of the two must yield.
+ * Another side that is online, and that no `Rival` describes. `rejected`: it follows a recovery that this side rejects.
+ * `unresolved`: it stays apart, and this side cannot tell which of the two must yield.
  */
 export type SeparateSide = 'rejected' | 'unresolved';
 
@@ -522,6 +523,8 @@ export interface SplitReport extends Route {
   /** The rival to which the sender must yield. */
   readonly rival: Rival | null;
   readonly seen: SeparateSide | null;
+  /** A side that the sender remembers, and that asks nobody to yield. */
+  readonly side?: KnownSide | undefined;
 }
 
 /** How many hosts with write access a server refuses, because their release is too old (N9). Replaces the last one. */

@@ -13,6 +13,8 @@ import { erasureMarkFields, readErasureMark } from '../erasure-mark.ts';
 import { groupTimesFields, readGroupTimes } from '../group-times.ts';
 import { digestFields, encodeRecord, readDigest } from '../record-format.ts';
 import { isAuthorship, readRetainedLog, type ReplacedMember, retainedLogFields } from '../retained-log.ts';
+import { knownSideFields, readKnownSide } from '../../identity/known-side.ts';
+import { pendingYieldFields, readPendingYield } from '../../identity/pending-yield.ts';
 import { readRival, readRivalMarks, rivalFields, rivalMarkFields } from '../../identity/rival.ts';
 
 const maxTextLength = 4096;
@@ -70,6 +72,8 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   fields.push(hasRivalMarks ? rivals.map(rivalMarkFields) : null);
   fields.push(record.unreceivedLinks?.length ? record.unreceivedLinks : null);
   fields.push(keys?.isLeaving === true ? true : null);
+  fields.push(record.sides?.length ? record.sides.map(knownSideFields) : null);
+  fields.push(record.yielding === undefined ? null : pendingYieldFields(record.yielding));
   while (fields.at(-1) === null) fields.pop();
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
@@ -145,6 +149,8 @@ export function readGroup(fields: FieldReader): GroupRecord {
   const rivalMarks = isAbsent() ? [] : fields.list((list) => list.record(readRivalMarks));
   const unreceivedLinks = isAbsent() ? undefined : fields.list((list) => list.text(isHostId));
   const isLeaving = !isAbsent() && fields.boolean();
+  const sides = isAbsent() ? undefined : fields.list((list) => list.record(readKnownSide));
+  const yielding = isAbsent() ? undefined : fields.record(readPendingYield);
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const kept = keptIndexes[place];
@@ -194,6 +200,8 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(lastReplayDifference && { lastReplayDifference }),
     ...(dismissedReplacements && { dismissedReplacements }),
     ...(unreceivedLinks && { unreceivedLinks }),
+    ...(sides && { sides }),
+    ...(yielding && { yielding }),
   };
 }
 

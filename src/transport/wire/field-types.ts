@@ -18,6 +18,7 @@ import type { FieldReader } from '../../encoding/field-reader.ts';
 import { OverLimit } from '../../encoding/msgpack.ts';
 import { type Generation, generationFields, readGeneration } from '../../identity/group-generation.ts';
 import { noticeFields, readNotices, type SignOutNotice } from '../../identity/sign-out-notice.ts';
+import { type KnownSide, knownSideFields, readKnownSide } from '../../identity/known-side.ts';
 import { readRival, readRivalMarks, type Rival, rivalFields, rivalMarkFields } from '../../identity/rival.ts';
 import { isFullAccess } from '../../identity/derived-keys.ts';
 import { isInviteKey } from '../../identity/stored-keys.ts';
@@ -415,6 +416,13 @@ export const linkedVoters: Form<readonly LinkedVoter[]> = {
 export const rivalOrNull: Form<Rival | null> = {
   write: (fields, rival) => fields.push(rival && [...rivalMarkFields(rival), ...rivalFields(rival)]),
   read: (fields) => (fields.takeNull() ? null : fields.record((of) => ({ ...readRivalMarks(of), ...readRival(of) }))),
+};
+
+export const knownSideOrNothing: Form<KnownSide | undefined> = {
+  write: (fields, side) => {
+    if (side !== undefined) fields.push(knownSideFields(side));
+  },
+  read: (fields) => (fields.remaining > 0 ? fields.record(readKnownSide) : undefined),
 };
 
 export const generation: Form<Generation> = {
