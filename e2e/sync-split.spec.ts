@@ -45,7 +45,7 @@ test('a demoted owner who has continued alone is told, and goes back with his wo
 
   await ann.goto(address);
   await expect(ben.getByRole('status')).toContainText('separate from the shared one');
-  await expect(ann.getByRole('status')).toContainText('is asked to join this one');
+  await expect(ann.getByRole('status')).toContainText('may not know of this one');
   await inspect(ann, 'shared-side');
   await ben.getByLabel('Note').fill('Half a note');
   await inspect(ben, 'rejected-side');

@@ -4,15 +4,21 @@ import type { SeparateSide } from '../transport/messages.ts';
 
 /** The sentences for `status().problem` about a side that `Group.split` does not describe. @internal */
 export const separateSideSentences: Readonly<Record<SeparateSide, string>> = {
-  rejected: 'somebody has a separate version of this data, and is asked to join this one',
+  rejected: 'somebody has a separate version of this data, and may not know of this one',
   unresolved: 'somebody has a separate version of this data, and your changes do not reach it',
 };
 
 /** A forced recovery has left two or more sides with separate histories. See `Group.split`. */
 export interface Split {
-  /** Whether this side's history stays. Every side computes the same survivor, and only the others can yield. */
+  /** Whether this side's history stays. Every side computes the same survivor, and the others are asked to yield. */
   readonly isSurvivor: boolean;
 }
+
+/**
+ * See `Group.yieldState`. `possible`: the user can give up this side. `waiting`: she has, and the other side has not
+ * admitted this browser yet. `needs-invite`: it has refused to, so she must open an invite of that side.
+ */
+export type YieldState = 'possible' | 'waiting' | 'needs-invite';
 
 /** A local group that keeps a history which this browser has given up. See `Group.listCopies`. */
 export interface GroupCopy<Command> {

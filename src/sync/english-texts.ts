@@ -104,7 +104,7 @@ function englishTexts(noun: string): AllTexts {
     error: errorSentence,
     split: (isSurvivor) =>
       isSurvivor
-        ? `This is the shared ${noun}. Somebody has continued on a separate version, and is asked to join this one`
+        ? `Somebody has a separate version of this ${noun}, and may not know of this one: agree with them which one to keep`
         : `This ${noun} is separate from the shared one, so the others do not get your changes`,
     replaced: `This ${noun} looked different here than for the others, and now shows their version: check that your changes are still there, and tell the people who run this site`,
     replayDiffers: `This ${noun} differs from what was saved here before: check it, and tell the people who run this site`,
@@ -216,7 +216,7 @@ function englishTexts(noun: string): AllTexts {
       `Continue without ${name ?? 'them'}`,
       `Those who are offline may have saved changes that you have not received. If you continue, the ${noun} loses those changes. Your own changes are kept.`,
       'If they return, they can add their changes again. If they never return, their changes are gone, and what they removed is back.',
-      'If somebody else also continues while you are not online together, there are two separate versions. One of you is then asked to join the other, and can add their changes there.',
+      'If somebody else also continues while you are not online together, there are two separate versions. One of you must then join the other, and can add their changes there.',
       `If those who are offline can open the ${noun} once more, wait for that: nothing is lost then.`,
       'Continue, and accept the loss',
     ],
@@ -233,6 +233,16 @@ function englishTexts(noun: string): AllTexts {
       'You get the access that you have there. If you were removed from it, or never joined it, you need an invite link.',
       'Join',
     ],
+    joinOther: [
+      'Join their version',
+      `There are two versions of this ${noun}. Only one side has to join the other, so agree on that first.`,
+      'If you join, this browser switches to their version as soon as somebody who has it lets you in. Until then, you can cancel. Nothing is deleted: you then see what their version lacks, and can add it.',
+      'You get the access that you have there, which may be less than here. If you were removed from it, or never joined it, you need an invite link.',
+      'Join',
+    ],
+    joinWaits: `Waiting to join the other version of this ${noun}: somebody who has it must be online`,
+    joinNeedsInvite: `The other version of this ${noun} does not let you in: ask somebody who has it for a new invite link, and open that here`,
+    cancelJoin: 'Cancel joining',
     copy: [
       `Copy to a new ${noun}`,
       `This ${noun} cannot be saved again. A copy has what you see here, including your unsaved changes, and a new link to share.`,

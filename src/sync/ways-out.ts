@@ -26,8 +26,12 @@ function statusWithProblem(group: SomeGroup): GroupStatus | null {
   return problem ? { ...status, problem } : null;
 }
 
+const isYielding = ({ yieldState }: SomeGroup): boolean => yieldState === 'waiting' || yieldState === 'needs-invite';
+
 /** Returns what to ask before a recovery; null if none would help. */
 function recoveryQuestion({ group, texts }: SyncContext): SyncQuestion | null {
+  // A recovery would not help this browser to join, and cancelling continues its own side without one.
+  if (isYielding(group)) return null;
   // N9: a refused member may have newer commands, and an update brings it back.
   if (group.control.owner.status().mismatch?.mayBeNeeded === true) return null;
   if (group.serverLoss !== null) return group.serverLoss === 'lost' ? texts.recoverHere : null;
@@ -57,7 +61,11 @@ export function problemsOf(context: SyncContext): string[] {
   const { group, host, texts } = context;
   const status = statusWithProblem(group);
   const problems: string[] = [];
-  if (group.split !== null) problems.push(texts.split(group.split.isSurvivor));
+  if (isYielding(group)) {
+    problems.push(group.yieldState === 'waiting' ? texts.joinWaits : texts.joinNeedsInvite);
+    // The sentences about a split or about stale data would only repeat that.
+    if (status?.cause?.kind === 'stale-data' || hasSplitNotice(context)) return problems;
+  } else if (group.split !== null) problems.push(texts.split(group.split.isSurvivor));
   if (host.replacements.isUndismissed('lastDivergence')) problems.push(texts.replaced);
   if (host.replacements.isUndismissed('lastReplayDifference')) problems.push(texts.replayDiffers);
   if (status !== null) problems.push(texts.problem(status));
@@ -67,7 +75,7 @@ export function problemsOf(context: SyncContext): string[] {
 
 /** Returns the sentences that follow the problems. They only inform, so the changes of this side count as saved. */
 export function remarksOf({ group, texts }: SyncContext): string[] {
-  if (group.control.owner.status().separateSide !== 'rejected') return [];
+  if (group.control.owner.status().separateSide !== 'rejected' || isYielding(group)) return [];
   // Without a leader, `problem` has said it already.
   return statusWithProblem(group)?.problem?.includes(separateSideSentences.rejected) ? [] : [texts.split(true)];
 }
@@ -125,11 +133,14 @@ export function waysOut(context: SyncContext, updates: Updates): NoticeAction[] 
   // Yielding and recovering stop the group, which continues when it is opened again.
   const reopen = (): void => updates.reopen();
 
+  if (isYielding(group)) return [context.action(texts.cancelJoin, () => group.cancelYield().then(reopen))];
   if (hasSplitNotice(context) || host.replacements.hasUndismissed) {
     actions.push(context.action(texts.dismiss, () => dismiss(context)));
   }
   if (group.split?.isSurvivor === false) {
     actions.push(context.action(texts.join, () => group.yieldToSurvivor().then(reopen), 'primary'));
+  } else if (hasSplitNotice(context) && group.yieldState === 'possible') {
+    actions.push(context.action(texts.joinOther, () => group.yieldSide().then(reopen)));
   }
   const question = recoveryQuestion(context);
   if (question !== null && host.mayRecover()) {

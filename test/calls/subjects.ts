@@ -36,6 +36,8 @@ export function ofGroup(group: List): Subject[] {
         describe: { right: [] },
         diagnose: { right: [{ signal }], isAsync: true },
         dismissSplit: { right: [] },
+        cancelYield: { right: [], isAsync: true },
+        yieldSide: { right: [], isAsync: true },
         acceptReplay: { right: [], isAsync: true },
         listCopies: { right: [], isAsync: true },
         log: { right: [3] },

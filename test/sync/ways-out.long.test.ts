@@ -95,7 +95,7 @@ test('a split is a problem on both sides, until one dismisses it and the other j
   const joining = new TrackedView(tabs, other.group);
   await tabs.pass(1000);
   expect(new Set([...staying.states, ...joining.states])).toEqual(new Set(['problem']));
-  expect([staying.buttons, joining.buttons]).toEqual([['Dismiss'], ['Join the shared list']]);
+  expect([staying.buttons, joining.buttons]).toEqual([['Dismiss', 'Join their version'], ['Join the shared list']]);
   await staying.press('Dismiss');
   await staying.shows('All changes are saved');
   await joining.press('Join the shared list');

@@ -1,10 +1,11 @@
 /**
  * Watches the tabs that share a signaling topic with this one, but belong to another generation (P55). Their admission
  * tokens show that, also if they never get a link. A tab counts only until it leaves the topic or connects, so no claim
- * outlasts its author. `SplitWatch` remembers what must last.
+ * outlasts its author. `SplitWatch` and `KnownSides` remember what must last.
  */
 import type { Clock } from '../../clock.ts';
 import { type Generation, relationOf } from '../../identity/group-generation.ts';
+import type { SideSighting } from '../../identity/known-side.ts';
 import { hasLinkMark } from '../../identity/link-mark.ts';
 import type { GroupId, HostId } from '../../ids.ts';
 import type { SeparateSide } from '../../transport/messages.ts';
@@ -48,6 +49,8 @@ interface Tab {
   browser: HostId | null;
   /** The device that has signed its last recovery, if we lack that. */
   signer: HostId | null;
+  /** Null unless a token or a link has shown it. */
+  generation: Generation | null;
 }
 
 /** What keeps a tab apart. */
@@ -75,11 +78,23 @@ export class OtherSides {
     let seen: SeparateSide | null = null;
     for (const [id, difference] of this.#differences) {
       const tab = this.#tabs.get(id);
-      const side = tab === undefined ? null : this.#sideOf(tab, difference);
+      // A removed user must not be able to undo a dismissal.
+      const isRemoved = tab?.browser && this.#init.replica.table?.wasRemoved(tab.browser);
+      const side = tab === undefined || isRemoved ? null : this.#sideOf(tab, difference);
       if (side === 'unresolved') return side;
       seen ??= side;
     }
     return seen;
+  }
+
+  /** The hosts that are online on another side, and whose generation is known. */
+  get sightings(): readonly SideSighting[] {
+    return [...this.#differences].flatMap(([id, difference]) => {
+      const tab = this.#tabs.get(id);
+      const side = tab && this.#sideOf(tab, difference);
+      if (!side || tab.browser === null || tab.generation === null) return [];
+      return { host: tab.browser, generation: tab.generation, isRejected: side === 'rejected' };
+    });
   }
 
   /** The browsers of the tabs that are online, and stay apart. */
@@ -88,13 +103,18 @@ export class OtherSides {
   }
 
   /**
-   * A removed browser is no concern of the others, and a stranger's recovery only if their device has signed it.
+   * A browser that was removed before the split is no concern of the others, and a stranger's recovery only if their
+   * device has signed it.
    * A stranger's rejection counts, because a rejected side cannot know who has joined the others since.
    * A reader of ours counts in a split, because its user may write on the other side.
    */
-  #sideOf({ browser, signer }: Tab, { weReject, theyReject, isOverdue, isSplit }: Difference): SeparateSide | null {
-    const { table } = this.#init.replica;
-    if (browser === null || table?.wasRemoved(browser) === true) return null;
+  #sideOf(tab: Tab, { weReject, theyReject, isOverdue, isSplit }: Difference): SeparateSide | null {
+    const { browser, signer, generation } = tab;
+    const { replica, policy } = this.#init;
+    const { table } = replica;
+    if (browser === null) return null;
+    if (table?.wasRemoved(browser) === true)
+      return (theyReject || isSplit) && generation && !policy.ignores(browser, generation) ? 'unresolved' : null;
     if (theyReject) return 'unresolved';
     if (table?.isEnabled !== true) return null;
     const role = table.authorOf(browser)?.role;
@@ -107,7 +127,12 @@ export class OtherSides {
 
   /** Starts to watch the sender of a message that has a token. */
   arrived<Path>({ from: { host }, path }: GatedSignal<Path>): void {
-    const tab = this.#tabs.get(host) ?? { stopWatching: () => undefined, browser: null, signer: null };
+    const tab = this.#tabs.get(host) ?? {
+      stopWatching: () => undefined,
+      browser: null,
+      signer: null,
+      generation: null,
+    };
     tab.stopWatching();
     this.#tabs.set(host, tab);
     tab.stopWatching = path.discovery.whenGone(path, () => {
@@ -127,7 +152,9 @@ export class OtherSides {
     tab.browser = claim.browser;
     // A token of an earlier release shows less than its link may have shown.
     if (claim.lastRecoveries !== undefined) tab.signer = signer;
-    if (verdict === 'rejected') this.#note(linkHost, { weReject: true });
+    // A token with an invite omits its recoveries.
+    if (!isJoining) tab.generation = claimedGeneration(claim, this.#init.generation()) ?? tab.generation;
+    if (verdict === 'rejected') this.#note(linkHost, { weReject: true, isSplit });
     else if (verdict !== 'same' && !isJoining) this.#note(linkHost, isSplit ? { isSplit } : {});
     return verdict;
   }

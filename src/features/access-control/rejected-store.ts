@@ -1,11 +1,12 @@
 /**
- * The stale store of a browser that has yielded because its generation was rejected (P56). Until it is replaced, a
- * stale store normally decides whom the browser trusts. This one was written under a former owner, so it has a say only
- * about what happened before the rejected recovery.
+ * The stale store of a browser that has yielded, although one of the sides rejects or distrusts the other (P56). Until
+ * it is replaced, a stale store normally decides whom the browser trusts. This one may have been written under a former
+ * owner, so it has a say only about what happened before the split, and none about the hosts that its user is joining.
  */
 import type { Index } from '../../core/types.ts';
 import { generationOfLog } from '../../host/log-generation.ts';
-import { type Generation, sharedLength } from '../../identity/group-generation.ts';
+import { forkOf, type Generation, relationOf, sharedLength } from '../../identity/group-generation.ts';
+import { switchedYield } from '../../identity/pending-yield.ts';
 import type { Rival } from '../../identity/rival.ts';
 import type { HostId, InviteId } from '../../ids.ts';
 import type { GroupRecord } from '../../storage/database.ts';
@@ -15,8 +16,10 @@ export class RejectedStore {
   readonly #rivals: readonly Rival[];
   /** The last index that its log shares with the side to which the browser has yielded. */
   readonly #lastShared: Index;
+  readonly #joined: readonly HostId[];
 
-  private constructor(rivals: readonly Rival[], lastShared: Index) {
+  private constructor(rivals: readonly Rival[], lastShared: Index, joined: readonly HostId[]) {
+    this.#joined = joined;
     this.#rivals = rivals;
     this.#lastShared = lastShared;
   }
@@ -27,10 +30,13 @@ export class RejectedStore {
     const ofLog = generationOfLog(record);
     const givenUp = ofLog.slice(sharedLength(ofLog, generation));
     const rejecting = rivals.filter(({ rejected }) => givenUp.some(({ id }) => id === rejected));
+    const pending = switchedYield(record);
+    if (isCopy !== true) return null;
+    if (pending?.keepsRestrictions === false && relationOf(pending.from, pending.to) !== 'same')
+      return new RejectedStore(rejecting, forkOf(pending.from, pending.to).index, pending.hosts);
+    // Release 1.0.0-rc.2 has stored only the rivals with a yield.
     const [first] = givenUp;
-    return isCopy === true && first !== undefined && rejecting.length > 0
-      ? new RejectedStore(rejecting, first.index)
-      : null;
+    return first !== undefined && rejecting.length > 0 ? new RejectedStore(rejecting, first.index, []) : null;
   }
 
   /** Returns whether following `host` would lead back to the rejected side. That is right once a rival is there too. */
@@ -39,11 +45,11 @@ export class RejectedStore {
     return isRejected && !this.#rivals.some((rival) => rival.host === host);
   }
 
-  /** Returns whether only the rejected side has removed a browser, or demoted its user. */
+  /** Returns whether only the side that was given up has removed a browser, or demoted its user. */
   hasRestricted(table: AccessTable, browser: HostId): boolean {
     const author = table.authorOf(browser);
     const restrictedAt = table.removedAt(browser) ?? (author && table.user(author.id)?.demotedAt);
-    return (restrictedAt ?? 0) > this.#lastShared;
+    return (restrictedAt ?? 0) > this.#lastShared || this.#joined.includes(browser);
   }
 
   /**

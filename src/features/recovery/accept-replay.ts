@@ -12,7 +12,7 @@ import { randomOf } from '../../host/platform.ts';
 import type { GroupId } from '../../ids.ts';
 import type { SharedDatabase } from '../../storage/cross-tab-database.ts';
 import { type GroupRecord, storeOf } from '../../storage/database.ts';
-import type { PrimaryElection } from './generation-changes.ts';
+import type { PrimaryElection } from './recovery-steps.ts';
 import { storeCopy } from './new-generation.ts';
 
 /** See `Group.acceptReplay`. */

@@ -14,6 +14,7 @@ import { newAccess } from '../../identity/derived-keys.ts';
 import { copiedFrom, type Generation, type Recovery, sharedLength } from '../../identity/group-generation.ts';
 import { type HostIdentity, hostSigner } from '../../identity/host-keys.ts';
 import { serverKeyOf } from '../../identity/invite.ts';
+import { switchedYield } from '../../identity/pending-yield.ts';
 import { signGeneration } from '../../identity/recovery-proof.ts';
 import type { GroupId, RandomBytes } from '../../ids.ts';
 import type { CommittedState } from '../../storage/cross-tab-database.ts';
@@ -64,7 +65,7 @@ export async function forceNewGeneration(
   const latest = (await database.group(record.group)) ?? record;
   const { keys } = latest;
   // A host that has yielded in a split, but never reached the survivor, continues its own side again (M25).
-  const generation = yieldedGeneration(latest) ?? latest.generation ?? [];
+  const generation = switchedYield(latest)?.from ?? yieldedGeneration(latest) ?? latest.generation ?? [];
   await replace(database, latest, random, async (stored, member) => {
     const { state, read } = backup ?? { state: stored };
     const { index, term } = state.entries.at(-1) ?? state.start;

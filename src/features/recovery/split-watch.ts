@@ -4,7 +4,7 @@
  *
  * Every tab notes the peers of another side as rivals, and persists them. The group is split while a rival stays apart.
  * A rival stops counting when it turns up on our side, and a rejection when its author loses our trust. Nothing here
- * changes the generation: only `GenerationChanges.yieldToSurvivor` does, when the application calls it.
+ * changes the generation: only `Yielding` does, when the application asks for it.
  */
 import { membersOf } from '../../core/configuration.ts';
 import type { Split } from '../../group/split.ts';
@@ -57,6 +57,11 @@ export class SplitWatch implements GroupFeature {
     const side = this.#counted.filter(({ generation }) => relationOf(survivor, generation) === 'same');
     const rejecting = side.find((rival) => rejects(rival, this.#generations.current));
     return rejecting ?? side.find(({ isFixed }) => isFixed) ?? side[0] ?? null;
+  }
+
+  /** The rivals that are on another side. */
+  get apart(): readonly Rival[] {
+    return this.#counted.filter((rival) => staysApart(rival, this.#generations.current));
   }
 
   get #counted(): readonly Rival[] {

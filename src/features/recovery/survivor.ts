@@ -34,3 +34,9 @@ export function survivorOf(ours: Generation, rivals: readonly Rival[]): Generati
   if (sides.length === 0) return null;
   return sides.reduce((best, side) => (outranks(side, best, rivals) ? side : best), ours);
 }
+
+/** Returns whether `ours` stays if both sides have yielded. A generation that has not followed a recovery rejects it. */
+export function survivesMutualYield(ours: Generation, theirs: Generation): boolean {
+  const relation = relationOf(ours, theirs);
+  return relation === 'apart' ? outranks(ours, theirs, []) : relation === 'later';
+}

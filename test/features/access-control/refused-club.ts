@@ -71,19 +71,25 @@ export function lineOf(group: Sayings): Line {
 export const saved: Line = { state: 'saved', text: 'All changes are saved', buttons: [] };
 export const informed: Line = {
   state: 'saved',
-  text: expect.stringContaining('is asked to join'),
-  buttons: ['Dismiss'],
+  text: expect.stringContaining('may not know of this one'),
+  buttons: ['Dismiss', 'Join their version'],
 };
 export const unresolved: Line = {
   state: 'problem',
   text: expect.stringContaining('do not reach it'),
-  buttons: ['Dismiss'],
+  buttons: ['Dismiss', 'Join their version'],
 };
 export const refused: Line = {
   state: 'problem',
   text: expect.stringContaining('separate from the shared one'),
   buttons: [expect.stringContaining('Join the shared')],
 };
+export const waiting: Line = {
+  state: 'problem',
+  text: expect.stringContaining('Waiting to join'),
+  buttons: ['Cancel joining'],
+};
+export const needsInvite: Line = { ...waiting, text: expect.stringContaining('for a new invite link') };
 
 /** Lets `ms` pass, and checks the status line of each tab. */
 export async function expectLines(

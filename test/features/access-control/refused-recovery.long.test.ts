@@ -16,6 +16,7 @@ import {
   informed,
   lineOf,
   lostBy,
+  needsInvite,
   recoverAlone,
   recoverAsFormerOwner,
   refused,
@@ -57,11 +58,11 @@ describe('M25 a former owner who has recovered', () => {
     await expectLines(club, 15_000, [ann, saved], [cy, saved]);
   });
 
-  test('stays told after a reload, a further recovery and the departure of the others, whose notice ends', async () => {
+  test('stays told after a reload, a further recovery and the departure of the others', async () => {
     const { club, ann, ben } = await split();
     await ann.open();
     await club.leave(ben);
-    await expectLines(club, 0, [ann, saved]);
+    await expectLines(club, 0, [ann, informed]);
     await club.leave(ann);
     const record = (await ben.database.group(ben.group.id)) ?? expect.fail();
     await club.outcome(forceNewGeneration(ben.database, record, randomBytes));
@@ -97,7 +98,7 @@ describe('M25 a former owner who has recovered', () => {
       await expectLines(club, 3000, [ben, refused], [ann, saved]);
       await goBack(club, ben);
       for (let opening = 0; opening < 2; opening++) {
-        await club.until(() => ben.group.status().stopped !== null, 'the denial', 20);
+        await expectLines(club, 3000, [ben, needsInvite]);
         expect([ben.texts, roleOf(ben, ann)]).toEqual([['first', 'apart'], undefined]);
         await club.leave(ben);
         await ben.open();
@@ -124,7 +125,7 @@ describe('M25 a former owner who has recovered', () => {
     await goBack(club, ben);
     await club.pass(10_000);
     expect(roleOf(ben, ann)).toBeUndefined();
-    expect(ben.group.status().stopped?.userMessage).toContain('removed');
+    await expectLines(club, 0, [ben, needsInvite]);
   });
 
   test('goes back by a new invite that he has opened before, if he was removed', async () => {
@@ -197,9 +198,9 @@ test('P49 the browser of an ended link is told, and so is the member whose data 
   await expectLines(club, 3000, [phone, refused], [di, refused], [ann, informed]);
   for (const device of [di, phone]) await goBack(club, device);
   await di.sees('shared');
-  await club.until(() => phone.group.status().stopped !== null, 'the denial', 20);
+  await club.until(() => phone.group.yieldState === 'needs-invite', 'the denial', 20);
   expect([phone.texts, roleOf(phone, ann)]).toEqual([['first', 'apart'], undefined]);
-  await expectLines(club, 15_000, [ann, saved]);
+  await expectLines(club, 15_000, [ann, informed], [phone, needsInvite]);
 });
 
 describe('M26 those who have followed a rejected recovery', () => {
@@ -252,7 +253,7 @@ describe('M26 those who have followed a rejected recovery', () => {
     await expectLines(club, 3000, [ann, informed]);
     expect(eve.group.split).toEqual({ isSurvivor: false });
     await goBack(club, eve);
-    await club.until(() => eve.group.status().stopped !== null, 'the denial', 20);
+    await club.until(() => eve.group.yieldState === 'needs-invite', 'the denial', 20);
     expect(roleOf(eve, ann)).toBeUndefined();
     await club.leave(eve);
     await eve.open(ann.group.invite);
@@ -294,6 +295,8 @@ describe('M26 those who have followed a rejected recovery', () => {
     await ben.open();
     await ann.sees('apart');
     await di.open();
+    await club.until(() => di.group.yieldState === null, 'the end of the yield', 20);
+    await club.pass(1000);
     await di.say('together');
     await ben.sees('together');
   });
@@ -376,7 +379,7 @@ describe('P56 a rejected side', () => {
 
 describe('P56 a rejection', () => {
   test.each(['reader', 'editor'] as const)(
-    'by a user whom this side has demoted shows only while she is online, and asks nobody to yield (%s)',
+    'by a user whom this side has demoted shows until it is dismissed, and asks nobody to yield (%s)',
     async (role) => {
       const { club, ann, ben } = await split();
       await club.outcome(ben.group.users.setRole(ann.user, role));
@@ -384,6 +387,8 @@ describe('P56 a rejection', () => {
       await expectLines(club, 3000, [ben, unresolved]);
       await expect(ben.group.yieldToSurvivor()).rejects.toMatchObject({ code: 'NOT_RECOVERABLE' });
       await club.leave(ann);
+      await expectLines(club, 0, [ben, unresolved]);
+      ben.group.dismissSplit();
       await expectLines(club, 0, [ben, saved]);
       expect((await ben.database.group(ben.group.id))?.rivals ?? []).toEqual([]);
     },
@@ -425,12 +430,16 @@ describe('P56 a rejection', () => {
     await expectLines(club, 1000, [ben, line]);
   });
 
-  test('ends when its author is removed', async () => {
+  test('asks nobody to yield once its author is removed, and she cannot undo its dismissal', async () => {
     const { club, ann, ben } = await split();
     await ann.open();
     await expectLines(club, 3000, [ben, refused]);
     await club.outcome(ben.group.users.remove(ann.user));
-    await expectLines(club, 40_000, [ben, saved]);
+    await expectLines(club, 3000, [ben, unresolved]);
+    ben.group.dismissSplit();
+    await club.leave(ben);
+    await ben.open();
+    await expectLines(club, 15_000, [ben, saved]);
   });
 
   test('by both sides is shown on both, and neither is asked to yield', async () => {
@@ -459,8 +468,10 @@ describe('P56 a rejection', () => {
     await cy.open();
     await expectLines(club, 15_000, [ben, unresolved]);
     expect(lineOf(cy.group).text).toContain('do not reach it');
-    await club.leave(cy);
-    await expectLines(club, 0, [ben, saved]);
+    expect(cy.group.yieldState).toBe('possible');
+    await club.outcome(cy.group.yieldSide());
+    await cy.sees('rightful');
+    await expectLines(club, 3000, [ben, saved]);
   });
 
   test('is not inferred from the removal of a browser that has followed a rightful recovery', async () => {
@@ -484,7 +495,7 @@ describe('P55 a side that is online', () => {
     await ann.open();
     await cy.open();
     await expectLines(club, 3000, [cy, informed]);
-    expect(ann.group.status().problem).toContain('is asked to join');
+    expect(ann.group.status().problem).toContain('may not know of this one');
     expect(ann.group.status()).not.toHaveProperty('separateSide');
     cy.group.dismissSplit();
     await expectLines(club, 40_000, [cy, saved], [ann, informed]);
@@ -502,13 +513,13 @@ describe('P55 a side that is online', () => {
     await expectLines(club, 0, [ann, saved]);
   });
 
-  test('is no longer shown once the member who has reported it is gone', async () => {
+  test('is still shown when the member who has reported it is gone', async () => {
     const { club, ann, ben, cy } = await split();
     await ann.open();
     await cy.open();
     await expectLines(club, 3000, [cy, informed]);
     await club.leave(ann, ben);
-    expect(cy.group.status().problem).not.toContain('separate');
+    expect(cy.group.status().problem).toContain('separate');
   });
 
   test.each([0, 1_000_000])('is ignored if only a stranger vouches for it (%i further terms)', async (further) => {

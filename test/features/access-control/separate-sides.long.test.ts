@@ -20,7 +20,7 @@ test.each(['demoted', 'removed'])(
     await expectLines(club, 3000, [ben, unresolved], [phone, how === 'removed' ? saved : informed]);
     await expect(ben.group.yieldToSurvivor()).rejects.toMatchObject({ code: 'NOT_RECOVERABLE' });
     await club.leave(phone);
-    await expectLines(club, 0, [ben, saved]);
+    await expectLines(club, 0, [ben, unresolved]);
   },
 );
 
@@ -71,6 +71,6 @@ test.each(['browser', '1.0.0-rc.2'] as const)(
     await expectLines(club, 15_000, [cy, unresolved]);
     expect(cy.group.split).toBeNull();
     await club.leave(ben);
-    await expectLines(club, 1000, [cy, saved]);
+    await expectLines(club, 1000, [cy, unresolved]);
   },
 );

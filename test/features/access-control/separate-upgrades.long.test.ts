@@ -114,7 +114,7 @@ test('the sync status of the old voter offers to dismiss its problem', async () 
   expect(sync.getSnapshot().notices[0]?.text).not.toContain('separate version');
 });
 
-test('P14 the old voter has a problem while the other side is online, until it is dismissed', async () => {
+test('P14 the old voter has a problem, also while the other side is offline, until it is dismissed', async () => {
   const { browsers, join } = await split();
   const recovered = await join(recoverer);
   const outdated = await join(oldVoter);
@@ -124,9 +124,9 @@ test('P14 the old voter has a problem while the other side is online, until it i
   expect([hasProblem(), outdated.split]).toEqual([true, null]);
   expect(outdated.status()).not.toHaveProperty('splitProblem');
   recovered.close();
-  await browsers.until(() => !hasProblem(), 'the end of the problem');
+  await browsers.pass(20_000);
+  expect(hasProblem()).toBe(true);
   const returned = await join(recoverer);
-  await browsers.until(hasProblem, 'the problem to return');
   outdated.dismissSplit();
   expect(outdated.status().problem).toBeUndefined();
   returned.close();
