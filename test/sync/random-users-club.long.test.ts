@@ -26,6 +26,7 @@ const expected = [
   ...['switch', 'sign-out', 'sign-out that forgets the user', 'refused sign-out'],
   ...['promotion', 'demotion', 'removal', 'removal of a device', 'return by an invite'],
   ...['recovery', 'joining the other side', '[Add to the club]', '[Add to the club as mine]'],
+  ...['owners who restrict each other', 'giving up a side', 'invite for the other side'],
   ...['restart of the server', 'deployment'],
   ...['check: a ready link', 'check: an ended link', 'check: the visitor after forgetting', 'check: agreement'],
 ];

@@ -10,9 +10,9 @@
  * A page need not know of a device that its side has removed, nor of a page that reports the split itself and is no
  * voter, because only voters meet another side. `docs/guarantees.md` has both as known exceptions.
  *
- * The users then take the ways out that their pages offer. If an owner is among them, each page must end up saved, or
- * learn that it is out, or say that the sides cannot join. After a split, that owner must be on a side that works,
- * and cannot help a page if each has removed the other.
+ * The users then take the ways out that their pages offer: they agree on a side that has an owner, the others give
+ * theirs up, and that owner sends an invite to each page that asks for one. If an owner is among them, each page must
+ * end up saved with the same state, or learn that it is out.
  */
 import { textsOf } from '../list.ts';
 import type { Browser } from './browser.ts';
@@ -24,15 +24,16 @@ import type { World } from './world.ts';
 
 const patienceMs = 90_000;
 const roundMs = 500;
-const maxWaysOut = 10;
+const maxWaysOut = 16;
 
 const itemsOf = ({ club }: Tab): string[] => (club === null ? [] : textsOf(club.group.state));
 export const agree = (one: Tab, other: Tab): boolean => itemsOf(one).join() === itemsOf(other).join();
 const saysSaved = (tab: Tab): boolean => tab.status.state === 'saved';
 const lineOf = (tab: Tab): string => tab.status.notices[0]?.text ?? '';
-const reportsSplit = (tab: Tab): boolean => lineOf(tab).includes('separate');
-/** Whether a page works, and promises its user no further step. */
-const isAtRest = (tab: Tab): boolean => saysSaved(tab) || /(do not reach it|asked to join this one)$/.test(lineOf(tab));
+const reportsSplit = (tab: Tab): boolean => /separate|other version/.test(lineOf(tab));
+/** Whether a page's side accepts changes. */
+const works = ({ club }: Tab): boolean =>
+  club?.group.status().quorum.reached === true && club.group.status().phase === 'running';
 const lists = ({ club }: Tab, { browser: { shown } }: Tab): boolean =>
   shown !== null && club?.group.users.list.some(({ devices }) => devices.includes(shown.device)) === true;
 const isVoter = ({ club }: Tab): boolean =>
@@ -43,6 +44,8 @@ export class Reunion {
   readonly #people: People;
   /** The pages whose refused recovery has told their user to close the other pages, if those offer none. */
   readonly #refused = new Set<Tab>();
+  /** The browser of the owner whose side the users have agreed to keep. */
+  #kept: Browser | undefined;
 
   constructor(world: World, people: People) {
     this.#world = world;
@@ -153,23 +156,25 @@ export class Reunion {
     if (!world.isDeployed) world.deploy();
     for (const tab of world.tabs) if (!tab.isJudged) await tab.reload();
     const tried = new Set<Browser>();
-    const wasSplit = this.#members.some(reportsSplit);
     for (let round = 0; round < maxWaysOut; round++) {
       if (await this.attend(() => this.#isSettled, round === 0 ? 3000 : 12_000)) return;
-      const hasActed = (await this.#join()) || (await this.#recover(tried)) || (await this.#dismiss());
-      if (!hasActed && round > 0 && !(await this.#inviteStranded()) && !(await this.#recoverAlone())) break;
+      const hasActed =
+        (await this.#join()) ||
+        (await this.#inviteStranded()) ||
+        (await this.#giveUp()) ||
+        (await this.#recover(tried)) ||
+        (await this.#dismiss());
+      if (!hasActed && round > 0 && !(await this.#cancel()) && !(await this.#recoverAlone())) break;
     }
     // A page without current data may not know that its owner was removed. She cannot help anybody.
     const isRemoved = ({ browser: { shown } }: Tab): boolean =>
       shown !== null && world.authors.removedDevices.has(shown.device);
-    const owners = this.#members.filter((tab) => tab.isOwner && (saysSaved(tab) || !isRemoved(tab)));
-    if (!(wasSplit ? owners.some(saysSaved) : owners.length > 0)) {
+    const owners = this.#members.filter((tab) => tab.isOwner && (works(tab) || !isRemoved(tab)));
+    if (owners.length === 0) {
       journal.count('no working side with an owner');
       return;
     }
-    const isCutOff = (tab: Tab): boolean =>
-      owners.some((owner) => this.#hasRemoved(owner, tab) && this.#hasRemoved(tab, owner));
-    if (await this.attend(() => this.#members.every((tab) => isAtRest(tab) || isCutOff(tab)), 60_000)) return;
+    if (await this.attend(() => this.#isSettled, 60_000)) return;
     journal.fail('no way out', this.#members.map((tab) => tab.describe()).join('\n'));
   }
 
@@ -180,7 +185,28 @@ export class Reunion {
     return asked.length > 0;
   }
 
-  /** Each browser tries once, because a side that has yielded can only return to its split. */
+  /** The users keep their choice for as long as a page of another side can join it. */
+  async #giveUp(): Promise<boolean> {
+    const { dice, journal } = this.#world;
+    const joining = (owner: Tab): Tab[] =>
+      this.#members.filter((tab) => !agree(tab, owner) && tab.button(buttons.joinOther));
+    const owners = this.#members.filter((tab) => tab.isOwner && works(tab) && joining(tab).length > 0);
+    const owner = owners.find(({ browser }) => browser === this.#kept) ?? dice.pick(owners);
+    if (owner === undefined) return false;
+    this.#kept = owner.browser;
+    for (const tab of joining(owner)) await this.#people.press(tab, buttons.joinOther);
+    journal.count('giving up a side');
+    return true;
+  }
+
+  /** Nobody is left on the other side who could admit those who still wait. */
+  async #cancel(): Promise<boolean> {
+    const waiting = this.#members.filter((tab) => tab.button(buttons.cancelJoin));
+    for (const tab of waiting) await this.#people.press(tab, buttons.cancelJoin);
+    return waiting.length > 0;
+  }
+
+  /** Each browser tries once. */
   async #recover(tried: Set<Browser>): Promise<boolean> {
     const tab = this.#world.dice.pick(
       this.#members.filter((each) => each.button(buttons.recover) && !tried.has(each.browser)),
@@ -223,11 +249,14 @@ export class Reunion {
 
   /** An owner creates an invite, and sends it to each page that asks for one. */
   async #inviteStranded(): Promise<boolean> {
-    const owner = this.#members.find((tab) => tab.isOwner && saysSaved(tab));
-    const stranded = this.#members.filter((tab) => owner && lineOf(tab).includes('invite link'));
-    if (stranded.length === 0) return false;
-    const link = await owner?.act(({ group }) => group.invites.create({ timeoutMs: 2000 }).catch(() => undefined));
+    const asking = this.#members.filter((tab) => lineOf(tab).includes('invite link'));
+    const owners = this.#members.filter((tab) => tab.isOwner && works(tab) && !asking.includes(tab));
+    const owner = this.#world.dice.pick(owners.filter((each) => asking.some((tab) => !agree(tab, each))));
+    if (owner === undefined) return false;
+    const stranded = asking.filter((tab) => !agree(tab, owner));
+    const link = await owner.act(({ group }) => group.invites.create({ timeoutMs: 2000 }).catch(() => undefined));
     if (link === undefined) return false;
+    this.#world.journal.count('invite for the other side');
     for (const tab of stranded) {
       await tab.close();
       this.#world.openTab(tab.browser, { link });

@@ -100,6 +100,7 @@ export class Workload {
       },
       { weight: when(owner, away.length === 0 ? 25 : 3), run: () => owner && this.#goAway(owner.browser) },
       { weight: when(!isHosted, away.length > 0 ? 5 : 1), run: () => returning && this.#recoverAlone(returning) },
+      { weight: when(!isHosted && owner, 3), run: () => owner && this.#restrictEachOther(owner) },
       { weight: when(owner, 16), run: () => owner && this.#manageUsers(owner) },
       {
         name: "loss of a link's holders",
@@ -164,6 +165,8 @@ export class Workload {
       },
       { weight: when(tab.button(buttons.recover), 15), run: () => this.#recover(tab) },
       { weight: when(tab.button(buttons.join), 15), run: () => people.press(tab, buttons.join) },
+      { weight: when(tab.button(buttons.joinOther), 8), run: () => people.press(tab, buttons.joinOther) },
+      { weight: when(tab.button(buttons.cancelJoin), 8), run: () => people.press(tab, buttons.cancelJoin) },
     ];
   }
 
@@ -235,6 +238,39 @@ export class Workload {
     if (await scheduler.until(() => alone.button(buttons.recover) !== undefined, 12_000)) await this.#recover(alone);
   }
 
+  /** Two owners each work without the other, demote or remove her, and meet again. */
+  async #restrictEachOther(owner: Tab): Promise<void> {
+    const world = this.#world;
+    const { dice, scheduler } = world;
+    const other = dice.pick(world.tabs.filter(({ user }) => user !== undefined && user !== owner.user));
+    const first = owner.user;
+    const second = other?.user;
+    if (other === undefined || first === undefined || second === undefined) return;
+    await this.#manage(owner, 'promotion', second, ({ group }) => group.users.setRole(second, 'owner'));
+    await scheduler.sleep(1500);
+    for (const tab of world.tabs) tab.crash();
+    const turns = [
+      { browser: owner.browser, absent: second },
+      { browser: other.browser, absent: first },
+    ];
+    let restrictions = 0;
+    for (const { browser, absent } of turns) {
+      await this.#recoverAlone(browser);
+      const [tab] = world.tabsOf(browser);
+      if (tab?.isOwner !== true) continue;
+      const role = dice.pick(['editor', 'editor', 'reader', undefined]);
+      const isDone = await this.#manage(tab, role ? 'demotion' : 'removal', absent, ({ group: { users } }) =>
+        role ? users.setRole(absent, role) : users.remove(absent),
+      );
+      if (isDone) restrictions++;
+      await this.#people.submit(tab);
+      await scheduler.sleep(500);
+    }
+    if (restrictions === turns.length) world.journal.count('owners who restrict each other');
+    world.openTab(owner.browser);
+    await scheduler.sleep(2000);
+  }
+
   async #recover(tab: Tab): Promise<void> {
     const world = this.#world;
     const button = tab.button(buttons.recover);
@@ -297,7 +333,13 @@ export class Workload {
     await this.#tryLink(owner);
   }
 
-  async #manage(owner: Tab, name: string, user: PersonId, call: (club: OpenClub) => Promise<unknown>): Promise<void> {
+  /** Resolves with whether the change was made. */
+  async #manage(
+    owner: Tab,
+    name: string,
+    user: PersonId,
+    call: (club: OpenClub) => Promise<unknown>,
+  ): Promise<boolean> {
     const world = this.#world;
     const { journal, authors } = world;
     const outcome = await world.within(
@@ -306,6 +348,7 @@ export class Workload {
     );
     journal.tell(`${owner.name}: ${name} of ${authors.nameOf(user)}: ${outcome ?? 'no answer yet'}`);
     if (outcome === 'done') journal.count(name);
+    return outcome === 'done';
   }
 
   /** After a sign-out, the next visitor often follows an invite, in a new page or in the same one. */
