@@ -1,5 +1,6 @@
 /** The public types of personal links, and their accessor. The access-control feature implements them. */
 import { invalid, orInvalid } from '../arguments.ts';
+import type { Index } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import type { HostId, PersonId } from '../ids.ts';
 import type { Role } from '../machine/author.ts';
@@ -102,6 +103,28 @@ export interface OwnerFacts {
   readonly mayTakeOver: boolean;
 }
 
+/** What a user has ended: her personal link, a user or another device, a role, or an invite. */
+export type RestrictionKind = 'link' | 'removal' | 'role' | 'invite';
+
+/** The log entry of a restriction. @internal */
+export interface RestrictionEntry {
+  readonly index: Index;
+  /** The id of the last recovery before it was seen; null if there was none. */
+  readonly recovery: string | null;
+}
+
+/** What a browser knows of its user's restrictions (P57). @internal */
+export interface RestrictionFacts {
+  /** Returns her last restriction of a kind. Null if it precedes this browser, or the snapshot of this tab. */
+  last(kind: RestrictionKind): RestrictionEntry | null;
+  /** Returns whether the group's log still has an entry, which a recovery can drop. */
+  isInLog(entry: RestrictionEntry): boolean;
+  /** Returns whether the other devices can learn of an entry without this browser. */
+  isInForce(entry: RestrictionEntry): boolean;
+  /** The ended links, of any user, with which this tab has seen the group recovered. */
+  readonly usedLinks: ReadonlySet<HostId>;
+}
+
 /** The two steps of `PersonalLinks.create`, for a caller that shows the link in between. @internal */
 export interface LinkSteps {
   /** Called with null before a link is proposed, and with its id when `create` returns it. */
@@ -116,6 +139,7 @@ export interface LinkSteps {
 /** @internal */
 export interface People {
   readonly links: PersonalLinks & LinkSteps;
+  readonly restrictions: RestrictionFacts;
   /** Whether this tab has opened the personal link of this device. */
   hasOpened(link: HostId): boolean;
   userSwitch(): UserSwitch | null;

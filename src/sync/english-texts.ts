@@ -1,8 +1,16 @@
 /** The English wording of the sync status. */
+import type { RestrictionKind } from '../group/personal-links.ts';
 import { RaftError } from '../errors.ts';
 import type { AllTexts, SyncQuestion, SyncTexts, UnsavedCounts } from './texts.ts';
 
 const changes = (count: number): string => `${count} unsaved ${count === 1 ? 'change' : 'changes'}`;
+
+const stillWorks: Readonly<Record<RestrictionKind, string>> = {
+  link: 'Your old personal link can still be used.',
+  removal: 'The person or device that you removed can still get in.',
+  role: 'The role that you took away can still be used.',
+  invite: 'The invite link that you ended can still be used.',
+};
 
 function statusLine(problems: readonly string[], counts: UnsavedCounts, toReview = counts.refused): string {
   const { pending, elsewhere, waiting, refused, lost, fields } = counts;
@@ -278,10 +286,14 @@ function englishTexts(noun: string): AllTexts {
     linkUnfinished:
       'Creating your personal link was interrupted. Replace your link, so that you have one that works, and no other does.',
     linkSafe: 'Your personal link is ready. Replace it if you have lost it, or if somebody else has seen it.',
+    notInForce: 'Your change of access is not in force yet',
+    putInForce: (kinds) =>
+      `${kinds.map((kind) => stillWorks[kind]).join(' ')} Only this browser knows of your change. To put it in force, have the ${noun} open while another device that can make changes is online.`,
+    endedLinkUsed: `Your old personal link has been used, although you had ended it. Somebody has continued a separate version of this ${noun} as you, from a device that did not know yet. If that was not you, tell the other members.`,
     createLink: 'Create my link',
     replaceLink: (isOwner) => [
       'Replace my link',
-      'Your old personal link stops working. Devices that have already used it keep their access until you remove them.',
+      'Your old personal link ends. While only this browser knows of that, it is not in force, and this page says so. Devices that have already used it keep their access until you remove them.',
       endsInvites(isOwner),
       'Replace',
     ],

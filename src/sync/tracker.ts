@@ -13,6 +13,7 @@ import { blockingError } from './kept-rows.ts';
 import { LostWork } from './lost-work.ts';
 import { mergeOptions, validateSyncOptions } from './options.ts';
 import { PeopleNotices } from './people/people-notices.ts';
+import { Restrictions } from './people/restrictions.ts';
 import { UnusedLink } from './people/unused-link.ts';
 import { SizeWatch } from './size-watch.ts';
 import { type StatusSource, StatusStore } from './status-store.ts';
@@ -75,6 +76,8 @@ class Tracker implements StatusSource {
   readonly #size: SizeWatch;
   readonly #clock: ClockWatch;
   readonly #unusedLink: UnusedLink;
+  /** Null in a group without roles. It decides the status line, so it runs whatever the option `people` says. */
+  readonly #restrictions: Restrictions | null;
   #people: PeopleNotices | null = null;
   #options: SomeOptions;
 
@@ -103,6 +106,7 @@ class Tracker implements StatusSource {
     const work = { changes: this.#changes, updates: this.#updates, unsaved: () => this.#unsaved() };
     this.#unusedLink = new UnusedLink(withOwnSignal(context), work);
     const people = peopleOf(group);
+    this.#restrictions = people && new Restrictions(withOwnSignal(context), people);
     if (people !== null) people.offersSwitch = () => this.#options.people !== false;
     this.api = {
       getSnapshot,
@@ -135,7 +139,8 @@ class Tracker implements StatusSource {
 
   startPeople(): PeopleNotices | null {
     const people = peopleOf(this.#context.group);
-    return (this.#people ??= people && new PeopleNotices(withOwnSignal(this.#context), people));
+    if (people === null || this.#restrictions === null) return null;
+    return (this.#people ??= new PeopleNotices(withOwnSignal(this.#context), people, this.#restrictions));
   }
 
   revision(): unknown {
@@ -147,6 +152,7 @@ class Tracker implements StatusSource {
     if (error === null) {
       const parts = [this.#changes, this.#drafts, this.forms, this.#upgrading, this.#lost, this.#size, this.#clock];
       for (const part of [this.#context.users, ...parts]) part.reconcile();
+      this.#restrictions?.reconcile();
       this.#people?.reconcile();
     }
     this.#updates.watch(hasSubscriber, error && { error });
@@ -203,9 +209,14 @@ class Tracker implements StatusSource {
     const { texts } = this.#context;
     const problems = problemsOf(this.#context);
     const unsaved = this.#unsaved();
-    const text = texts.status([...problems, ...remarksOf(this.#context)], unsaved, this.#changes.counts().refused);
+    const notInForce = this.#restrictions?.waiting.length ? [texts.notInForce] : [];
+    const text = texts.status(
+      [...problems, ...notInForce, ...remarksOf(this.#context)],
+      unsaved,
+      this.#changes.counts().refused,
+    );
     if (problems.length > 0) return { state: 'problem', text };
-    if (Object.values(unsaved).some((count) => count > 0)) return { state: 'unsaved', text };
+    if (notInForce.length > 0 || Object.values(unsaved).some((count) => count > 0)) return { state: 'unsaved', text };
     // What has not been read yet may be a refused or lost change, or a replaced state.
     const isLoaded = this.#changes.isLoaded && this.#lost.isLoaded;
     return isLoaded ? { state: 'saved', text } : { state: 'unsaved', text: texts.opening(null) };

@@ -78,6 +78,12 @@ export class Tab {
     return notices.filter(({ kind }) => kind === 'people');
   }
 
+  /** The state and the status line. */
+  get line(): string {
+    const { state, notices } = trackerOf(this.group as SomeGroup, {}, this.#environment).getSnapshot();
+    return `${state}: ${notices.find(({ kind }) => kind === 'status')?.text}`;
+  }
+
   /** What the sync status says unasked. */
   get words(): string {
     return wordsOf(this.notices);

@@ -39,13 +39,17 @@ interface LinkRecoveriesInit {
 }
 
 export class LinkRecoveries {
+  /** The links that have signed another side's recovery, although our table has ended them. */
+  readonly endedLinks: Set<HostId> = new Set();
   readonly #init: LinkRecoveriesInit;
+  readonly #changed: () => void;
   /** The link that vouches for each browser. */
   readonly #vouched = new Map<HostId, HostId>();
   /** The links whose recovery we have seen. */
   readonly #seen = new Set<HostId>();
 
-  constructor(init: LinkRecoveriesInit) {
+  constructor(init: LinkRecoveriesInit, changed: () => void) {
+    this.#changed = changed;
     this.#init = init;
   }
 
@@ -75,6 +79,10 @@ export class LinkRecoveries {
     const isAllowed = table.mayRecover(link);
     // The link, or its user's promotion, may be in entries that we lack. The browser then knows our secret.
     if (!isAllowed && table.mayRecover(link, true)) return null;
+    if (table.wasRemoved(link) && !this.endedLinks.has(link)) {
+      this.endedLinks.add(link);
+      this.#changed();
+    }
     void this.#reportUnlessFollowed(id, link, isAllowed);
     if (!isEnrolled || table.wasRemoved(browser)) return null;
     if (!isAllowed) return 'reject';

@@ -14,6 +14,7 @@ import { LinkSaving } from './link-saving.ts';
 import { LinkStanding } from './link-standing.ts';
 import { OtherBrowsers } from './other-browsers.ts';
 import { Reminders } from './reminders.ts';
+import type { Restrictions } from './restrictions.ts';
 
 /** How often an idle page checks whether a reminder or a takeover has become due. */
 const reviewMs = 60 * 60 * 1000;
@@ -24,6 +25,7 @@ export class PeopleNotices implements Part {
   readonly #context: SyncContext;
   readonly #people: People;
   readonly #reminders: Reminders;
+  readonly #restrictions: Restrictions;
   readonly #links: LinkStanding;
   readonly #invites: InviteNotices;
   readonly #saving: LinkSaving;
@@ -33,11 +35,12 @@ export class PeopleNotices implements Part {
   #isPanelShown = false;
   #hasHeldSomething = false;
 
-  constructor(context: SyncContext, people: People) {
+  constructor(context: SyncContext, people: People, restrictions: Restrictions) {
     const { clock } = context.environment;
     const reminders = new Reminders(context);
     this.#context = context;
     this.#people = people;
+    this.#restrictions = restrictions;
     this.#invites = new InviteNotices(context, reminders);
     this.#reminders = reminders;
     this.#links = new LinkStanding(context, people, reminders);
@@ -90,14 +93,15 @@ export class PeopleNotices implements Part {
     const labels = { close: this.#context.texts.labels.close ?? '' };
     const facts = blockingError(this.#context) === null ? this.#people.ownerFacts() : null;
     if (facts === null) return { state: 'blocked', notices: [], labels };
-    const state = this.#saving.hasFresh ? 'unsaved' : 'saved';
+    const state = this.#saving.hasFresh || this.#restrictions.waiting.length > 0 ? 'unsaved' : 'saved';
     return { state, notices: this.#aboutLinks(facts, [this.#saving.standing()]), labels };
   }
 
   /** A personal link is never beside a link to share, so that its user cannot send the wrong one. */
   #aboutLinks(facts: OwnerFacts, own: readonly SyncNotice[]): SyncNotice[] {
     const fresh = this.#saving.fresh();
-    return fresh === null ? [...own, ...this.#invites.results(), ...this.#invites.offer(facts)] : [fresh];
+    const links = fresh === null ? [...own, ...this.#invites.results(), ...this.#invites.offer(facts)] : [fresh];
+    return [...this.#restrictions.notices(), ...links];
   }
 
   #remindsAs({ owners }: OwnerFacts): 'only-owner' | 'contributor' | null {

@@ -24,6 +24,12 @@ interface Answers {
   readonly postponedAt?: unknown;
   /** The id of the invite for which she has declined a replacement. */
   readonly declinedInvite?: unknown;
+  /** Her last restriction of each kind, and whether it has come into force. A snapshot does not tell that. */
+  readonly restrictions?: unknown;
+  /** The ids of her last links. The group does not record whose an ended link was. */
+  readonly ownLinks?: unknown;
+  /** The ended link of hers that somebody has used. */
+  readonly usedLink?: unknown;
 }
 
 /** Records that the browser's next user has the link with this id, because the switch to her has used it. */

@@ -6,6 +6,7 @@
 import type { Index } from '../../../core/types.ts';
 import { encode } from '../../../encoding/msgpack.ts';
 import type { HostId, InviteId, PersonId } from '../../../ids.ts';
+import type { RestrictionKind } from '../../../group/personal-links.ts';
 import type { Invite } from '../../../group/users.ts';
 import type { Proof, Moment, CommandHead, CommandPolicy, Validity } from '../../../machine/command-policy.ts';
 import { erasureSessionMark, haltSessionMark } from '../../../machine/compatibility.ts';
@@ -31,6 +32,7 @@ import {
 } from './operations.ts';
 import type { Author, Role } from '../../../machine/author.ts';
 import { AccessRecords, type UserRecord } from './records.ts';
+import { restrictionOf } from './restriction-of.ts';
 import { type AccessRules, type Right, standardAccessRules } from './rules.ts';
 import {
   addUser,
@@ -72,6 +74,11 @@ const minuteMs = 60_000;
 
 export class AccessTable extends AccessRecords implements CommandPolicy {
   readonly canRestore = true;
+  /**
+   * For each author, the index of her last restriction of each kind, among the entries that this instance has applied.
+   * It is local: snapshots omit it, and no rule reads it.
+   */
+  readonly restrictions: Map<PersonId, Partial<Record<RestrictionKind, Index>>> = new Map();
 
   constructor(rules: AccessRules = standardAccessRules) {
     super(rules);
@@ -225,7 +232,10 @@ export class AccessTable extends AccessRecords implements CommandPolicy {
       (operation.kind === 'invite' && operation.invite.isForDevice) ||
       (operation.kind === 'revoke' && this.invitesById.get(operation.invite)?.by === author.id);
     this.check(author.role, isOwn ? 'take-part' : requiredRights[operation.kind]);
+    const restriction = restrictionOf(this, operation, author, at);
     const result = this.#do(operation, author, at);
+    if (restriction !== null)
+      this.restrictions.set(author.id, { ...this.restrictions.get(author.id), [restriction]: at.index });
     this.changes++;
     return result;
   }

@@ -1,0 +1,84 @@
+/** Tells a user that what she has ended is not in force yet (P57), and that a link which she has ended was used. */
+import type { People, RestrictionEntry, RestrictionKind } from '../../group/personal-links.ts';
+import type { Part, SyncContext } from '../context.ts';
+import type { SyncNotice } from '../types.ts';
+import { Reminders } from './reminders.ts';
+
+const kinds: readonly RestrictionKind[] = ['link', 'removal', 'role', 'invite'];
+/** At least the number of a user's devices, so that all her listed links fit. */
+const maxOwnLinks = 32;
+
+interface Restriction extends RestrictionEntry {
+  readonly isInForce: boolean;
+}
+
+function isRestriction(value: unknown): value is Restriction {
+  const { index, recovery, isInForce } = Object(value) as Record<string, unknown>;
+  return (
+    typeof index === 'number' && (recovery === null || typeof recovery === 'string') && typeof isInForce === 'boolean'
+  );
+}
+
+export class Restrictions implements Part {
+  readonly #context: SyncContext;
+  readonly #people: People;
+  readonly #reminders: Reminders;
+
+  constructor(context: SyncContext, people: People) {
+    this.#context = context;
+    this.#people = people;
+    this.#reminders = new Reminders(context);
+  }
+
+  /** The kinds of her restrictions that only this browser knows. */
+  get waiting(): readonly RestrictionKind[] {
+    const current = this.#current(this.#reminders.read().restrictions);
+    return kinds.filter((kind) => current[kind]?.isInForce === false);
+  }
+
+  /** Updates the stored restrictions by what this tab knows. It may lag behind the tab that has stored them. */
+  #current(stored: unknown): Partial<Record<RestrictionKind, Restriction>> {
+    const facts = this.#people.restrictions;
+    const current: Partial<Record<RestrictionKind, Restriction>> = {};
+    for (const kind of kinds) {
+      const value = (Object(stored) as Record<string, unknown>)[kind];
+      const known = isRestriction(value) && facts.isInLog(value) ? value : null;
+      const last = facts.last(kind);
+      const newest = last !== null && last.index > (known?.index ?? 0) ? { ...last, isInForce: false } : known;
+      if (newest !== null) current[kind] = { ...newest, isInForce: newest.isInForce || facts.isInForce(newest) };
+    }
+    return current;
+  }
+
+  reconcile(): void {
+    const { me } = this.#context.group;
+    if (me === null) return;
+    const { restrictions: stored = {}, ownLinks } = this.#reminders.read();
+    const restrictions = { ...(Object(stored) as object), ...this.#current(stored) };
+    if (JSON.stringify(restrictions) !== JSON.stringify(stored)) this.#reminders.write({ restrictions });
+
+    const known: readonly unknown[] = Array.isArray(ownLinks) ? ownLinks : [];
+    const added = this.#people.links.list.filter(({ user, device }) => user === me.id && !known.includes(device));
+    const links = [...known, ...added.map(({ device }) => device)].slice(-maxOwnLinks);
+    const usedLink = [...this.#people.restrictions.usedLinks].find((link) => links.includes(link));
+    // She is told once for each link.
+    if (usedLink !== undefined)
+      this.#reminders.write({ usedLink, ownLinks: links.filter((link) => link !== usedLink) });
+    else if (added.length > 0) this.#reminders.write({ ownLinks: links });
+  }
+
+  notices(): SyncNotice[] {
+    const context = this.#context;
+    const { texts } = context;
+    const { waiting } = this;
+    const notices: SyncNotice[] = [];
+    if (typeof this.#reminders.read().usedLink === 'string') {
+      const ok = context.action(texts.ok, () => this.#reminders.write({ usedLink: undefined }));
+      notices.push({ id: 'ended-link-used', kind: 'people', text: texts.endedLinkUsed, actions: [ok] });
+    }
+    if (waiting.length > 0) {
+      notices.push({ id: 'not-in-force', kind: 'people', text: texts.putInForce(waiting), actions: [] });
+    }
+    return notices;
+  }
+}
