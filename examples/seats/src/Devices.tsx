@@ -43,7 +43,8 @@ function DeviceList() {
     const question = links.some((link) => link.device === device)
       ? 'End your personal link? The link that you have saved will stop working. Browsers that have used it keep their access.'
       : 'Remove this browser? It will lose access to the event.';
-    if (!confirm(`${question} The event's share links end too, and an owner must send new ones.`)) return;
+    const shareLinks = "The event's share links end too, and an owner must send new ones.";
+    if (!confirm(`${question} ${shareLinks} None of this is in force while only this browser knows of it.`)) return;
     await group.users.removeDevice(device);
     setInvite('');
   }
