@@ -132,3 +132,12 @@ test('a choice outside a form is no unsaved text @long', async ({ visit }) => {
   await ann.getByLabel('Note').clear();
   await expect(status(ann)).toHaveText(saved);
 });
+
+test("the rest of a double click on a notice's button does not reach the page @long", async ({ visit }) => {
+  const ann = await visit('Ann');
+  await add(ann, 'To do', 'Tent, '.repeat(200));
+  await ann.evaluate(() => addEventListener('click', ({ detail }) => (document.title += ` ${detail}`)));
+  await button(ann, 'OK').dblclick({ delay: 100 });
+  await ann.getByLabel('Your name').click();
+  await expect(ann).toHaveTitle('Untitled board 1 1');
+});
