@@ -36,7 +36,7 @@ export class BoardUser {
     return this.page.getByRole('button', { name, exact: true });
   }
 
-  region(name: ColumnName | 'Refused cards' | 'Update'): Locator {
+  region(name: ColumnName | 'Refused cards' | 'Update of the board'): Locator {
     return this.page.getByRole('region', { name, exact: true });
   }
 

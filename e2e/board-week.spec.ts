@@ -301,8 +301,8 @@ async function deployNewReducer(week: Week, eve: BoardUser): Promise<void> {
   // One new page locks nobody out, and writes with the old reducer.
   await early.page.reload();
   await expect(early.title).toHaveValue(week.title);
-  await expect(early.region('Update')).toContainText(/waiting for .* to reload/);
-  await expect(voter.region('Update')).toContainText('A newer version is available');
+  await expect(early.region('Update of the board')).toContainText(/waiting for .* to reload/);
+  await expect(voter.region('Update of the board')).toContainText('A newer version is available');
   await early.add('Done', 'Print the tickets');
   saved.Done.push('Print the tickets');
   await allSee(week, ann, ben, eve);
