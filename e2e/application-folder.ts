@@ -1,7 +1,5 @@
 /** Locates the applications that typing.spec.ts and recipes.spec.ts run. */
 
-/**
- * Returns an application's folder, relative to the repository. The film poll is an example in Vue and Svelte, but only
- * a test project in React, whose example is the starter.
- */
-export const folderOf = (name: string): string => (name === 'react' ? 'e2e/projects/react-poll' : `examples/${name}`);
+/** Returns an application's folder, relative to the repository. A framework's name stands for its film poll. */
+export const folderOf = (name: string): string =>
+  ['react', 'svelte', 'vue'].includes(name) ? `e2e/projects/${name}-poll` : `examples/${name}`;

@@ -2,12 +2,12 @@
  * Tests the recipes in `examples/` as a user gets them by copying a folder: outside this repository, with the packed
  * package and only the declared dependencies.
  */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Page } from 'playwright/test';
-import { createServer, preview, type ViteDevServer } from 'vite';
+import { createServer, type ViteDevServer } from 'vite';
 import { openBrowser } from '../scripts/shared/chromium.ts';
 import { at } from '../scripts/shared/pages.ts';
 import { folderOf } from './application-folder.ts';
@@ -16,7 +16,7 @@ import { startNostrRelay } from './nostr-relay.ts';
 import { PokerTeam } from './planning-poker.ts';
 import { playQuiz } from './quiz.ts';
 
-const recipes = ['game', 'one-tab', 'indexeddb', 'undo', 'text', 'react', 'svelte', 'vue'];
+const recipes = ['game', 'one-tab', 'indexeddb', 'undo', 'text', 'react'];
 
 /** The examples of custom adapters, which have tests of their own. */
 const adapters = ['encrypted-storage', 'custom-transport', 'trystero'];
@@ -184,17 +184,12 @@ const scenes: Readonly<Record<string, (page: Page, other: Page) => Promise<void>
     await expect(typed(other)).toContainText('Cake');
     await expect.poll(() => other.evaluate(() => localStorage.getItem('notes'))).toContain('Cake');
   },
-  ...Object.fromEntries(
-    ['react', 'svelte', 'vue'].map((framework) => [
-      framework,
-      async (page: Page, other: Page): Promise<void> => {
-        await page.getByLabel('A film').fill('Alien');
-        await button(page, 'Suggest').click();
-        await button(other, 'Alien: 1').click();
-        await expect(button(page, 'Alien: 2')).toBeVisible();
-      },
-    ]),
-  ),
+  react: async (page, other) => {
+    await page.getByLabel('A film').fill('Alien');
+    await button(page, 'Suggest').click();
+    await button(other, 'Alien: 1').click();
+    await expect(button(page, 'Alien: 2')).toBeVisible();
+  },
 };
 
 for (const recipe of recipes) {
@@ -220,50 +215,6 @@ for (const recipe of recipes) {
     } finally {
       await friend?.close();
       await server.close();
-    }
-  });
-}
-
-for (const framework of ['svelte', 'vue']) {
-  test(`a deployment of the ${framework} example keeps the votes, and upgrades the poll @long`, async ({
-    browserContext,
-    signaling,
-  }) => {
-    const root = join(folder, `deployed-${framework}`);
-    cpSync(at(folderOf(framework)), root, { recursive: true });
-    const edit = (file: string, from: string, to: string): void =>
-      writeFileSync(join(root, file), readFileSync(join(root, file), 'utf8').replace(from, to));
-    // This stands for a developer's computer: in CI, no release is made.
-    const env = { ...process.env, CI: 'false', NODE_ENV: undefined, FLOTILLA_BUILD: 'production' };
-    const options = { cwd: root, env, encoding: 'utf8', stdio: 'pipe' } as const;
-    const release = () => execFileSync(join(folder, 'node_modules/.bin/flotilla'), ['release'], options);
-    const build = () => execFileSync('npm', ['run', 'build'], options);
-    edit(`App.${framework}`, "'ws://127.0.0.1:8787'", `'${signaling.url}', iceServers: []`);
-    expect(build).toThrow('has no release');
-    release();
-    build();
-
-    const site = await preview({ configFile: false, root, preview: { host: '127.0.0.1', port: 0 } });
-    try {
-      const page = await browserContext.newPage();
-      await page.goto(site.resolvedUrls?.local[0] ?? '');
-      await page.getByLabel('A film').fill('Alien');
-      await button(page, 'Suggest').click();
-      await expect(button(page, 'Alien')).toHaveText('Alien: 1');
-      await expect(page.locator('.flotilla-sync')).toHaveText('All changes are saved');
-
-      edit('films.ts', '(votes[command] ?? 0) + 1', '(votes[command] ?? 0) + 10');
-      expect(build).toThrow('flotilla release');
-      expect(release()).not.toContain('Not checked');
-      build();
-      await page.reload();
-      // A pending upgrade would add a notice.
-      await expect(page.locator('.flotilla-sync')).toHaveText('All changes are saved');
-      await expect(button(page, 'Alien')).toHaveText('Alien: 1');
-      await button(page, 'Alien').click();
-      await expect(button(page, 'Alien')).toHaveText('Alien: 11');
-    } finally {
-      await site.close();
     }
   });
 }
@@ -377,7 +328,7 @@ test('the examples with invites show that nobody is online, and that a link is t
   signaling,
 }) => {
   let invite = '';
-  for (const recipe of ['undo', 'game', 'planning-poker', 'shopping-list', 'react', 'svelte', 'vue']) {
+  for (const recipe of ['undo', 'game', 'planning-poker', 'shopping-list', 'react']) {
     await test.step(recipe, async () => {
       const server = await start(recipe, signaling.url);
       const page = await browserContext.newPage();

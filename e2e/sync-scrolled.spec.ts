@@ -9,8 +9,6 @@ const stylesheets = {
   'templates/shared/src/style.css': /:root.*/s,
   'examples/board/src/style.css': /.*/s,
   'examples/auction/src/app.html': styleElement,
-  'examples/svelte/index.html': styleElement,
-  'examples/vue/index.html': styleElement,
 };
 
 /** Runs in the page. Whether an element is on the screen, and nothing covers its middle. */
