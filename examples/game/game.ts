@@ -19,47 +19,37 @@ interface Player {
   readonly move: Move | null;
 }
 
-export interface Round {
-  readonly number: number;
-  /** The first two users who commit to a move. */
-  readonly players: readonly Player[];
-}
-
-export type Action = { op: 'commit'; hash: string } | ({ op: 'reveal' } & Secret) | { op: 'restart' };
-
-/** Names the round that its user saw, so that a command that was made offline cannot count for a later one. */
-export type Command = Action & { round: number };
+/** The first two users who commit to a move play the round. */
+export type Round = readonly Player[];
+export type Command = { op: 'commit'; hash: string } | ({ op: 'reveal' } & Secret) | { op: 'restart' };
 
 /** Includes the user, so that the opponent cannot copy a commitment. A reducer cannot await `crypto.subtle`. */
 export const hashOf = (user: string, { move, salt }: Secret): string =>
   bytesToHex(sha256(utf8ToBytes(JSON.stringify([user, move, salt]))));
 
-export const isOver = ({ players }: Round): boolean =>
-  players.length === 2 && players.every(({ move }) => move !== null);
+export const isOver = (round: Round): boolean => round.length === 2 && round.every(({ move }) => move !== null);
 
 export const beats = (move: Move, other: Move): boolean => moves.at(moves.indexOf(move) - 1) === other;
 
 function play(round: Round, command: Command, user: string): Round {
-  const { number, players } = round;
-  if (command.round !== number) throw new Error('That round is over.');
-  const player = players.find((each) => each.user === user);
+  const player = round.find((each) => each.user === user);
   if (command.op === 'commit') {
     if (player !== undefined) throw new Error('You have already chosen.');
-    if (players.length === 2) throw new Error('This round has two players.');
-    return { number, players: [...players, { user, hash: command.hash, move: null }] };
+    if (round.length === 2) throw new Error('This round has two players.');
+    return [...round, { user, hash: command.hash, move: null }];
   }
   if (command.op === 'reveal') {
     const isHonest = moves.includes(command.move) && hashOf(user, command) === player?.hash;
     if (!isHonest) throw new Error('That is not the move that you have chosen.');
-    return { number, players: players.map((each) => (each === player ? { ...each, move: command.move } : each)) };
+    return round.map((each) => (each === player ? { ...each, move: command.move } : each));
   }
   if (!isOver(round)) throw new Error('This round has not ended yet.');
-  return { number: number + 1, players: [] };
+  return [];
 }
 
 export const game: MachineDefinition<Round, Command, null> = defineMachine({
   name: 'rock paper scissors',
-  initial: { number: 1, players: [] },
+  initial: [],
   // Anyone with an invite can propose a move. `author` is verified, so a player cannot move for the opponent.
   may: 'editor',
   apply: (round: Round, command: Command, { author }) => ({ state: play(round, command, author.id), result: null }),

@@ -1,5 +1,5 @@
 import { openFromUrl, type RaftError } from 'flotilla';
-import { type Action, beats, game, hashOf, isOver, type Move, moves, type Round, type Secret } from './game.ts';
+import { beats, type Command, game, hashOf, isOver, type Move, moves, type Round, type Secret } from './game.ts';
 
 const signaling = 'ws://127.0.0.1:8787';
 
@@ -21,9 +21,9 @@ group.on('status', () => showConnection(group.status().problem));
 const status = document.querySelector('[role=status]')!;
 const again = document.querySelector<HTMLButtonElement>('#again')!;
 
-async function send(action: Action) {
+async function send(command: Command) {
   try {
-    await group.propose({ ...action, round: group.state.number }, { timeoutMs: Infinity });
+    await group.propose(command, { timeoutMs: Infinity });
   } catch (error) {
     status.textContent = (error as RaftError).userMessage;
   }
@@ -39,20 +39,20 @@ function commit(move: Move) {
 }
 
 /** Reveals the move once the opponent has committed too. Every member can read a command, even a rejected one. */
-function reveal({ players }: Round) {
-  const me = players.find(({ user }) => user === group.me?.id);
-  if (me === undefined || players.length < 2) return;
+function reveal(round: Round) {
+  const me = round.find(({ user }) => user === group.me?.id);
+  if (me === undefined || round.length < 2) return;
   const key = `move ${me.hash}`;
   const stored = localStorage.getItem(key);
   if (me.move !== null) localStorage.removeItem(key);
   else if (stored !== null) void send({ op: 'reveal', ...(JSON.parse(stored) as Secret) });
 }
 
-function describe({ players }: Round): string {
-  const me = players.find(({ user }) => user === group.me?.id);
-  const opponent = players.find((player) => player !== me);
+function describe(round: Round): string {
+  const me = round.find(({ user }) => user === group.me?.id);
+  const opponent = round.find((player) => player !== me);
   if (me === undefined) {
-    if (players.length === 2) return 'Two others are playing.';
+    if (round.length === 2) return 'Two others are playing.';
     return opponent === undefined ? 'Choose a move.' : 'Your opponent has chosen. Choose a move.';
   }
   if (!me.move || !opponent?.move) return 'Waiting for your opponent.';

@@ -21,7 +21,8 @@ export type Command =
   | { op: 'take-over'; from: string | null }
   | { op: 'start'; story: string; seconds: number }
   | { op: 'vote'; round: number; card: string }
-  | { op: 'reveal'; round: number };
+  // The timer's command needs no round, because it cannot arrive late.
+  | { op: 'reveal'; round?: number };
 
 function play({ host, round }: Poker, command: Command, { author, time }: AuthoredContext): Poker {
   switch (command.op) {
@@ -39,8 +40,8 @@ function play({ host, round }: Poker, command: Command, { author, time }: Author
       if (!cards.includes(command.card)) throw new Error('There is no such card.');
       return { host, round: { ...round, votes: { ...round.votes, [author.id]: command.card } } };
     case 'reveal':
-      if (round?.number !== command.round) throw new Error('That round has ended.');
-      return { host, round: { ...round, endsAt: null } };
+      if (command.round !== undefined && command.round !== round?.number) throw new Error('That round has ended.');
+      return { host, round: round && { ...round, endsAt: null } };
   }
 }
 
@@ -52,5 +53,5 @@ export const poker: MachineDefinition<Poker, Command, null> = defineMachine({
   may: ({ host }: Poker, { op }: Command, { id }) => op === 'vote' || op === 'take-over' || id === host,
   apply: (state: Poker, command: Command, context) => ({ state: play(state, command, context), result: null }),
   // The round ends even if its host has left.
-  due: ({ round }) => (round?.endsAt ? { at: round.endsAt, command: { op: 'reveal', round: round.number } } : null),
+  due: ({ round }) => (round?.endsAt ? { at: round.endsAt, command: { op: 'reveal' } } : null),
 });

@@ -4,8 +4,6 @@ import { defineMachine, developmentMode } from 'flotilla';
 export const cards = ['1', '2', '3', '5', '8', '13', '21', '?'];
 
 export interface Round {
-  /** A vote names it, so that one that was made offline cannot count for a later story. */
-  readonly number: number;
   readonly story: string;
   /** Each user's card, by user id. */
   readonly votes: Readonly<Record<string, string>>;
@@ -14,10 +12,11 @@ export interface Round {
 
 export type Command =
   | { readonly op: 'start'; readonly story: string }
-  | { readonly op: 'vote'; readonly round: number; readonly card: string }
-  | { readonly op: 'reveal'; readonly round: number };
+  // `story` is the one that the user saw, so that a command that was made offline cannot count for a later one.
+  | { readonly op: 'vote'; readonly card: string; readonly story?: string }
+  | { readonly op: 'reveal'; readonly story?: string };
 
-const initial: Round = { number: 0, story: '', votes: {}, isRevealed: false };
+const initial: Round = { story: '', votes: {}, isRevealed: false };
 
 export const poker = developmentMode(
   defineMachine({
@@ -27,13 +26,12 @@ export const poker = developmentMode(
     may: (round: Round, { op }: Command, { id, role }) =>
       op === 'vote' || (role === 'facilitator' && (op === 'start' || id in round.votes)),
     apply(round: Round, command: Command, { author }) {
-      if (command.op !== 'start' && command.round !== round.number) throw new Error('That round has ended.');
+      if (command.op !== 'start' && (command.story ?? round.story) !== round.story) {
+        throw new Error('That round has ended.');
+      }
       switch (command.op) {
         case 'start':
-          return {
-            state: { ...initial, number: round.number + 1, story: String(command.story).slice(0, 200) },
-            result: null,
-          };
+          return { state: { ...initial, story: String(command.story).slice(0, 200) }, result: null };
         case 'vote':
           if (!cards.includes(command.card)) throw new Error('There is no such card.');
           if (round.isRevealed) throw new Error('The cards are already revealed.');

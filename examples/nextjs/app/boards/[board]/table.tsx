@@ -54,7 +54,7 @@ export function Table({ board, me, users, round, status, problem, propose }: Tab
             key={card}
             className="card"
             aria-pressed={votes[me.id] === card}
-            onClick={() => propose?.({ op: 'vote', round: round.number, card })}
+            onClick={() => propose?.({ op: 'vote', card, story: round.story })}
           >
             {card}
           </button>
@@ -69,7 +69,7 @@ export function Table({ board, me, users, round, status, problem, propose }: Tab
               type="button"
               className="primary"
               disabled={isRevealed || !(me.id in votes)}
-              onClick={() => propose?.({ op: 'reveal', round: round.number })}
+              onClick={() => propose?.({ op: 'reveal', story: round.story })}
             >
               Reveal
             </button>
