@@ -24,7 +24,9 @@ function isUrl(url: unknown, hasLogin: boolean): boolean {
   return match !== null && port >= 1 && port <= 65_535;
 }
 
-/** Returns the servers of a list, or of an object that has them as `iceServers`, as TURN providers return it; else null. */
+/**
+ * Returns the servers of a list, or of an object that has them as `iceServers`, as TURN providers return it; else null.
+ */
 export function iceServersIn(given: unknown): unknown[] | null {
   if (Array.isArray(given)) return [...(given as unknown[])];
   const { iceServers } = (given ?? {}) as { readonly iceServers?: unknown };

@@ -42,7 +42,10 @@ export interface AwaitedVoter {
   readonly id: NodeId;
   /** The last `name` in the voter's presence, or else its user's name; null if there is none. */
   readonly name: string | null;
-  /** True if the voter is online with older code, also if only the server reaches it. An offline voter's version is unknown. */
+  /**
+   * True if the voter is online with older code, also if only the server reaches it. An offline voter's version is
+   * unknown.
+   */
   readonly isConnected: boolean;
   /** Whether the voter runs in another tab of this browser. */
   readonly isSameBrowser: boolean;

@@ -15,7 +15,9 @@ export interface SideSighting {
 export interface KnownSide extends SideSighting {
   /** The id of our last recovery at that time. The sighting says nothing about another generation of ours. */
   readonly seenFrom: GroupId | null;
-  /** The version of our configuration then, and its members of that host. It has joined us once a later one has another. */
+  /**
+   * The version of our configuration then, and its members of that host. It has joined us once a later one has another.
+   */
   readonly version: Index;
   readonly members: readonly NodeId[];
   readonly isDismissed: boolean;

@@ -35,7 +35,9 @@ export function survivorOf(ours: Generation, rivals: readonly Rival[]): Generati
   return sides.reduce((best, side) => (outranks(side, best, rivals) ? side : best), ours);
 }
 
-/** Returns whether `ours` stays if both sides have yielded. A generation that has not followed a recovery rejects it. */
+/**
+ * Returns whether `ours` stays if both sides have yielded. A generation that has not followed a recovery rejects it.
+ */
 export function survivesMutualYield(ours: Generation, theirs: Generation): boolean {
   const relation = relationOf(ours, theirs);
   return relation === 'apart' ? outranks(ours, theirs, []) : relation === 'later';

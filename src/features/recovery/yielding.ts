@@ -1,14 +1,16 @@
 /**
  * Carries out a user's decision to give up her side of a split (M25). The decision is stored, and is at one of three
- * steps. Each change of step is one write that deletes nothing, and stops the replica so that the application reopens it.
+ * steps. Each change of step is one write that deletes nothing, and stops the replica so that the application reopens
+ * it.
  *
  * - `waiting`: the member runs on its own side, whose other members need its vote, until the other side is online.
- * - `switched`: the host is in the other generation, and its store is marked as stale. Like that of a clone, the store is
- *   replaced once a majority there has confirmed its state, and after a copy has been stored (I4). That ends the yield.
+ * - `switched`: the host is in the other generation, and its store is marked as stale. Like that of a clone, the store
+ *   is replaced once a majority there has confirmed its state, and after a copy has been stored (I4). That ends the
+ *   yield.
  * - `refused`: the other side has denied admission. The member runs on its own side until its user opens an invite.
  *
- * Returning from `switched` is safe, because the stored member has taken no part in anything meanwhile: to its own side,
- * it was offline.
+ * Returning from `switched` is safe, because the stored member has taken no part in anything meanwhile: to its own
+ * side, it was offline.
  */
 import { membersOf, votersOf } from '../../core/configuration.ts';
 import type { NodeId } from '../../core/types.ts';
@@ -178,7 +180,9 @@ export class Yielding implements GroupFeature {
     throw new RaftError('NOT_RECOVERABLE', message, { userMessage });
   }
 
-  /** The restrictions of a side that is rejected, or whose owners restrict the others, are part of the dispute (P56). */
+  /**
+   * The restrictions of a side that is rejected, or whose owners restrict the others, are part of the dispute (P56).
+   */
   #keepsRestrictions({ hosts }: Target): boolean {
     const { current, splits } = this.#sides;
     if (splits.survivor === null || splits.rivals.some((rival) => rejects(rival, current))) return false;

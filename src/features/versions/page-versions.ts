@@ -23,7 +23,9 @@ const nobodyAhead: Report = { newest: 0, voters: [] };
 export class VersionAnnouncer implements GroupFeature {
   readonly #context: FeatureContext;
   #sent = nobodyAhead;
-  /** What `#sent` was computed for, besides the links. Each command changes the group, and must not visit every page. */
+  /**
+   * What `#sent` was computed for, besides the links. Each command changes the group, and must not visit every page.
+   */
   #basis: { readonly configuration: Configuration; readonly groupVersion: number | null } | null = null;
 
   constructor(context: FeatureContext) {

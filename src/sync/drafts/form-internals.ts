@@ -4,8 +4,8 @@ import type { FormValues } from './form-values.ts';
 interface FormInternals {
   readonly initial: FormValues;
   /**
-   * Like `set`, for values that have lost a choice, or that a field has corrected. That is no input, so it stores nothing for an untouched form. A new
-   * draft would count as unsaved, and displace one that is about to be restored.
+   * Like `set`, for values that have lost a choice, or that a field has corrected. That is no input, so it stores
+   * nothing for an untouched form. A new draft would count as unsaved, and displace one that is about to be restored.
    */
   readonly withdraw: (values: FormValues) => void;
   /** The forms that show the draft. `submit` lets each throw if the draft cannot have its input. */

@@ -71,7 +71,9 @@ export function write(fields: readonly Field[], value: unknown, keeps?: (field: 
   }
 }
 
-/** Returns a value as its fields accept it. A slider has limits and is never empty, and a date field takes only dates. */
+/**
+ * Returns a value as its fields accept it. A slider has limits and is never empty, and a date field takes only dates.
+ */
 export function sanitized(fields: readonly Field[], value: unknown): unknown {
   const texts = textsOf(value);
   let isChanged = false;

@@ -66,7 +66,10 @@ const repairNote = `// Test this migration before you deploy it, because a later
 // Repairing a wrong migration needs the earlier state: from a backup, or from browsers that had the option
 // \`history: true\` before the upgrade.`;
 
-/** With an old schema, a stub exports no `revertCommand`, because that would switch off the check of the round trip (C23). */
+/**
+ * With an old schema, a stub exports no `revertCommand`, because that would switch off the check of the round trip
+ * (C23).
+ */
 const revertNote = `// Until its group has upgraded, a new page can send a command only if the old \`command\` schema accepts it, and
 // \`migrateCommand\` gives it back unchanged. Add a function \`revertCommand\` if it must send others too. It returns
 // the old command, or undefined if there is none. Nothing checks that its result means the same.`;
