@@ -90,9 +90,12 @@ export class LeftOutWatch {
     this.#context.group.control.changed();
   }
 
-  /** See `Group.dismissSplit`. */
-  dismiss(): void {
-    if (this.problem === undefined) return;
+  /**
+   * See `Group.dismissSplit`.
+   * @param isShownElsewhere whether the user has dismissed the same sentence about a known side
+   */
+  dismiss(isShownElsewhere: boolean): void {
+    if (this.problem === undefined && !isShownElsewhere) return;
     this.#isDismissed = true;
     for (const browser of this.#online.keys()) this.#forget(browser);
     this.#context.group.control.changed();

@@ -205,6 +205,8 @@ test('M24 the side with a log-only member survives, because that member cannot y
   await tabs.until(() => other.group.split?.isSurvivor === true, 'the server to decide');
   await byId.open();
   await tabs.until(() => byId.group.split?.isSurvivor === false, 'the other side to agree');
+  expect([other.group.yieldState, byId.group.yieldState]).toEqual([null, 'possible']);
+  await expect(other.group.yieldSide()).rejects.toMatchObject({ code: 'NOT_RECOVERABLE' });
   await byId.yield();
   expect(await world.converge([other, byId])).toEqual(['shared', other.name]);
 });
