@@ -64,6 +64,14 @@ export class SplitWatch implements GroupFeature {
     return this.#counted.filter((rival) => staysApart(rival, this.#generations.current));
   }
 
+  /** Whether a server is linked, or was noted on our side during this split. */
+  get hasServer(): boolean {
+    const { current } = this.#generations;
+    return this.#withServers(this.#rivals).some(
+      ({ isFixed, generation }) => isFixed && relationOf(current, generation) === 'same',
+    );
+  }
+
   get #counted(): readonly Rival[] {
     return this.#rivals.filter((rival) => this.counts(rival));
   }

@@ -114,6 +114,7 @@ export class Yielding implements GroupFeature {
 
   /** A server cannot yield, so its side would go on. Our configuration may still list one that has left. */
   #isHosted(apart: readonly Peer[]): boolean {
+    if (this.#sides.splits.hasServer) return true;
     const { member, lastSeen } = this.#context.replicas.visible;
     return membersOf(member.configuration).some(
       (id) => lastSeen.wasServer(id) && !apart.some(({ host }) => host === hostOf(id)),
