@@ -113,7 +113,7 @@ describe('an only owner', () => {
     await view.press('Replace my link');
     expect(noticesOf(view)).toHaveLength(1);
     await view.press('I have saved it');
-    const invite = noticesOf(view).find(({ text }) => text.includes('editor'))?.quote ?? expect.fail();
+    const invite = noticesOf(view).find(({ text }) => text.includes('who can make changes'))?.quote ?? expect.fail();
     expect((await join('Ben', invite)).group.me?.role).toBe('editor');
   });
 

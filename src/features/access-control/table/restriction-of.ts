@@ -3,7 +3,7 @@ import type { RestrictionKind } from '../../../group/personal-links.ts';
 import { hasLinkMark } from '../../../identity/link-mark.ts';
 import type { Author } from '../../../machine/author.ts';
 import type { Moment } from '../../../machine/command-policy.ts';
-import type { Operation } from './operations.ts';
+import { type Operation, tableLimits } from './operations.ts';
 import type { AccessRecords } from './records.ts';
 import { ranksBelow } from './rules.ts';
 
@@ -17,7 +17,10 @@ export function restrictionOf(
   if (operation.kind === 'remove') return operation.user === author.id ? null : 'removal';
   if (operation.kind === 'remove-device') {
     const isOwn = records.device(operation.device)?.user === author.id;
-    return isOwn && hasLinkMark(operation.device) ? 'link' : 'removal';
+    if (isOwn && hasLinkMark(operation.device)) return 'link';
+    // The visit of a link makes room for its browser unasked, and replaces no invites.
+    const makesRoom = isOwn && records.devicesOf(author.id).length >= tableLimits.devicesOfUser;
+    return makesRoom && !operation.successors?.length ? null : 'removal';
   }
   if (operation.kind === 'role') {
     return ranksBelow(operation.role, records.user(operation.user)?.role ?? null) ? 'role' : null;
