@@ -203,6 +203,7 @@ describe("a link's readiness", () => {
     await ann.press('Later');
     expect(JSON.parse(ann.browser.stored.get(key) ?? '')).toEqual({
       ...item,
+      ownLinks: [device],
       postponedAt: expect.any(Number) as number,
     });
   });
