@@ -5,7 +5,13 @@ import type { DeployedPage } from './pages/deployed.ts';
 
 declare const deployed: DeployedPage;
 
-const healthy = { recover: 'NOT_RECOVERABLE', yieldToSurvivor: 'NOT_RECOVERABLE', acceptReplay: 'NOT_RECOVERABLE' };
+const healthy = {
+  recover: 'NOT_RECOVERABLE',
+  yieldSide: 'NOT_RECOVERABLE',
+  cancelYield: 'NOT_RECOVERABLE',
+  yieldToSurvivor: 'NOT_RECOVERABLE',
+  acceptReplay: 'NOT_RECOVERABLE',
+};
 /** The calls that are refused by design: a group with a quorum needs no recovery, and access control needs `may`. */
 const cases = [
   {

@@ -86,7 +86,7 @@ describe('an erasure', () => {
 
   test('covers a change that an earlier release has left without a stamp, once that has been reviewed', async () => {
     const context = contextOf(tab);
-    const reviewed = asFailed(context, { id: 'Ann', time: 0 }, new RaftError('REJECTED', 'refused'));
+    const reviewed = asFailed(context, { id: 'Ann', time: 0 }, new RaftError('REJECTED', 'refused'), false);
     await erase();
     expect(context.host.erasures.covers(reviewed ?? expect.fail())).toBe(true);
   });
@@ -95,7 +95,7 @@ describe('an erasure', () => {
     const row = rowOf('Ann');
     await erase();
     const context = contextOf(tab);
-    const reviewed = asFailed(context, row, new RaftError('REJECTED', 'refused'));
+    const reviewed = asFailed(context, row, new RaftError('REJECTED', 'refused'), false);
     expect(context.host.erasures.covers(reviewed ?? expect.fail())).toBe(true);
   });
 
