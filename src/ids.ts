@@ -69,3 +69,9 @@ export function haveSameHost(one: NodeId, other: NodeId): boolean {
 export function memberIdPrefix(host: HostId): string {
   return `${host}.`;
 }
+
+/**
+ * Returns whether an id has the ten bits that tell a personal link from a browser. The table has no field for that.
+ * A link's key is drawn until it has the mark, and a browser's until it does not. The mark grants nothing.
+ */
+export const hasLinkMark = (id: HostId): boolean => /^L[A-D]/.test(id);

@@ -5,7 +5,7 @@ import { RaftError } from '../errors.ts';
 import type { HostId, PersonId } from '../ids.ts';
 import type { Role } from '../machine/author.ts';
 import type { CallOptions } from './calls.ts';
-import type { EndedInvite, Users } from './users.ts';
+import type { EndedInvite, RestrictionKind, Users } from './users.ts';
 
 /** A personal link, as listed by `PersonalLinks.list`. */
 export interface PersonalLinkEntry {
@@ -102,9 +102,6 @@ export interface OwnerFacts {
   /** Whether this user may call `users.takeOver`, judging by the group time or by this device's date. */
   readonly mayTakeOver: boolean;
 }
-
-/** What a user has ended: her personal link, a user or another device, a role, or an invite. */
-export type RestrictionKind = 'link' | 'removal' | 'role' | 'invite';
 
 /** The log entry of a restriction. @internal */
 export interface RestrictionEntry {

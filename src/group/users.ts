@@ -173,3 +173,6 @@ export interface Invites {
    */
   revoke(invite: InviteId, options?: CallOptions): Promise<void>;
 }
+
+/** What a user has ended: her personal link, a user or another device, a role, or an invite. */
+export type RestrictionKind = 'link' | 'removal' | 'role' | 'invite';

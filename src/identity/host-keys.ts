@@ -4,10 +4,9 @@
  */
 import { toBase64Url } from '../encoding/base64url.ts';
 import { RaftError } from '../errors.ts';
-import { type HostId, hostIdBytes } from '../ids.ts';
+import { hasLinkMark, type HostId, hostIdBytes } from '../ids.ts';
 import { bufferBytes } from '../realms.ts';
 import { bufferSource, exportPublicKey, type Key, sign } from './crypto.ts';
-import { hasLinkMark } from './link-mark.ts';
 import { subtle } from './subtle.ts';
 
 /** A host's Ed25519 key pair. */

@@ -1,8 +1,7 @@
 /** The part of a group's record that remembers a side which no `Rival` describes, so that it asks nobody to yield. */
-import type { Index, NodeId } from '../core/types.ts';
 import type { FieldReader } from '../encoding/field-reader.ts';
 import { type Generation, generationFields, readGeneration } from './group-generation.ts';
-import { type GroupId, type HostId, isGroupId, isHostId, isMemberId } from '../ids.ts';
+import { type GroupId, type HostId, isGroupId, isHostId, isMemberId, type NodeId } from '../ids.ts';
 
 /** A host that was seen to stay in another generation. */
 export interface SideSighting {
@@ -18,7 +17,7 @@ export interface KnownSide extends SideSighting {
   /**
    * The version of our configuration then, and its members of that host. It has joined us once a later one has another.
    */
-  readonly version: Index;
+  readonly version: number;
   readonly members: readonly NodeId[];
   readonly isDismissed: boolean;
 }

@@ -1,8 +1,7 @@
 /** The part of a group's record that holds a user's decision to give up her side of a split. See `Yielding`. */
-import type { NodeId } from '../core/types.ts';
 import type { FieldReader } from '../encoding/field-reader.ts';
 import { type Generation, generationFields, readGeneration } from './group-generation.ts';
-import { type HostId, isHostId, isMemberId } from '../ids.ts';
+import { type HostId, isHostId, isMemberId, type NodeId } from '../ids.ts';
 import { type InviteKey, isInviteKey } from './stored-keys.ts';
 
 const steps = ['waiting', 'switched', 'refused'] as const;

@@ -1,5 +1,5 @@
 /** The English wording of the sync status. */
-import type { RestrictionKind } from '../group/personal-links.ts';
+import type { RestrictionKind } from '../group/users.ts';
 import { RaftError } from '../errors.ts';
 import type { AllTexts, SyncQuestion, SyncTexts, UnsavedCounts } from './texts.ts';
 

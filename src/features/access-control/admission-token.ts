@@ -5,9 +5,8 @@ import { decode } from '../../encoding/msgpack.ts';
 import { bufferSource, publicKeyBytes, signatureBytes, verify } from '../../identity/crypto.ts';
 import { type Generation, readGeneration } from '../../identity/group-generation.ts';
 import { hostIdOf } from '../../identity/host-keys.ts';
-import { hasLinkMark } from '../../identity/link-mark.ts';
 import { isInvite } from '../../identity/stored-keys.ts';
-import { type GroupId, type HostId, isGroupId } from '../../ids.ts';
+import { type GroupId, hasLinkMark, type HostId, isGroupId } from '../../ids.ts';
 import { isSecret } from './table/operations.ts';
 import { type JoinOperation, type SignedRecovery, type TokenFields, tokenStatement } from './token-fields.ts';
 

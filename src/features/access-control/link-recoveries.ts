@@ -7,8 +7,7 @@
 import { bufferSource, publicKeyBytes } from '../../identity/crypto.ts';
 import type { Generation } from '../../identity/group-generation.ts';
 import { hostIdOf } from '../../identity/host-keys.ts';
-import { hasLinkMark } from '../../identity/link-mark.ts';
-import type { GroupId, HostId } from '../../ids.ts';
+import { type GroupId, hasLinkMark, type HostId } from '../../ids.ts';
 import { namesBrowser } from './link-recovery-id.ts';
 import { tableAtLogEndOf } from './member/access-policy.ts';
 import { signerOf } from './recovered-by.ts';

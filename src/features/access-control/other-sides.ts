@@ -6,8 +6,7 @@
 import type { Clock } from '../../clock.ts';
 import { type Generation, relationOf } from '../../identity/group-generation.ts';
 import type { SideSighting } from '../../identity/known-side.ts';
-import { hasLinkMark } from '../../identity/link-mark.ts';
-import type { GroupId, HostId } from '../../ids.ts';
+import { type GroupId, hasLinkMark, type HostId } from '../../ids.ts';
 import type { SeparateSide } from '../../transport/messages.ts';
 import type { GatedSignal, RefusalNotice } from '../../transport/transport.ts';
 import { claimedGeneration } from './admission-token.ts';

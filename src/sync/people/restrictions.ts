@@ -1,5 +1,6 @@
 /** Tells a user that what she has ended is not in force yet (P57), and that a link which she has ended was used. */
-import type { People, RestrictionEntry, RestrictionKind } from '../../group/personal-links.ts';
+import type { People, RestrictionEntry } from '../../group/personal-links.ts';
+import type { RestrictionKind } from '../../group/users.ts';
 import type { Part, SyncContext } from '../context.ts';
 import type { SyncNotice } from '../types.ts';
 import { Reminders } from './reminders.ts';

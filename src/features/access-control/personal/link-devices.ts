@@ -2,9 +2,8 @@
 import { membersOf } from '../../../core/configuration.ts';
 import { toBase64Url } from '../../../encoding/base64url.ts';
 import { sign } from '../../../identity/crypto.ts';
-import { hasLinkMark } from '../../../identity/link-mark.ts';
 import type { InviteKey } from '../../../identity/stored-keys.ts';
-import { type GroupId, type HostId, hostOf, type InviteId } from '../../../ids.ts';
+import { type GroupId, hasLinkMark, type HostId, hostOf, type InviteId } from '../../../ids.ts';
 import { inviteKeys } from '../keys/invite-key.ts';
 import type { ReplicaView } from '../replica-view.ts';
 import type { AccessTable } from '../table/access-table.ts';

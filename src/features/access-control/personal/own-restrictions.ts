@@ -3,7 +3,8 @@
  * device that lacks them still admits what they have ended, and a personal link can recover the group from its data.
  */
 import { membersOf } from '../../../core/configuration.ts';
-import type { RestrictionEntry, RestrictionFacts, RestrictionKind } from '../../../group/personal-links.ts';
+import type { RestrictionEntry, RestrictionFacts } from '../../../group/personal-links.ts';
+import type { RestrictionKind } from '../../../group/users.ts';
 import type { FeatureContext } from '../../../host/feature-context.ts';
 import type { Generation } from '../../../identity/group-generation.ts';
 import { devicesWithoutKey } from '../../../identity/sign-out-notice.ts';

@@ -6,8 +6,7 @@
 import type { Index } from '../../../core/types.ts';
 import { encode } from '../../../encoding/msgpack.ts';
 import type { HostId, InviteId, PersonId } from '../../../ids.ts';
-import type { RestrictionKind } from '../../../group/personal-links.ts';
-import type { Invite } from '../../../group/users.ts';
+import type { Invite, RestrictionKind } from '../../../group/users.ts';
 import type { Proof, Moment, CommandHead, CommandPolicy, Validity } from '../../../machine/command-policy.ts';
 import { erasureSessionMark, haltSessionMark } from '../../../machine/compatibility.ts';
 import {

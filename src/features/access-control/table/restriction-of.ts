@@ -1,6 +1,6 @@
 /** Tells `AccessTable` which operations take access away. */
-import type { RestrictionKind } from '../../../group/personal-links.ts';
-import { hasLinkMark } from '../../../identity/link-mark.ts';
+import type { RestrictionKind } from '../../../group/users.ts';
+import { hasLinkMark } from '../../../ids.ts';
 import type { Author } from '../../../machine/author.ts';
 import type { Moment } from '../../../machine/command-policy.ts';
 import { type Operation, tableLimits } from './operations.ts';
