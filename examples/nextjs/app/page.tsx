@@ -18,7 +18,14 @@ export default async function Home() {
       </div>
       <p>Create a board, and send its address to your team.</p>
       <form action={createBoard} className="row">
-        <input name="title" aria-label="Board title" placeholder="Sprint 12" maxLength={60} required />
+        <input
+          name="title"
+          aria-label="Board title"
+          placeholder="Sprint 12"
+          pattern=".{0,60}"
+          title="At most 60 characters"
+          required
+        />
         <button className="primary">Create board</button>
       </form>
       <ul>

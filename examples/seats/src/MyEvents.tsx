@@ -81,7 +81,8 @@ function Page({ isSignedOut }: { isSignedOut: boolean }) {
             <input
               autoComplete="off"
               placeholder="Film night"
-              maxLength={maxTitleLength}
+              pattern={`.{0,${maxTitleLength}}`}
+              title={`At most ${maxTitleLength} characters`}
               value={title}
               onChange={({ target }) => setTitle(target.value)}
             />

@@ -32,7 +32,8 @@ export function NameForm() {
             autoComplete="name"
             autoFocus={name !== ''}
             placeholder={current}
-            maxLength={maxNameLength}
+            pattern={`.{0,${maxNameLength}}`}
+            title={`At most ${maxNameLength} characters`}
             value={name}
             onChange={({ target }) => draft.set({ name: target.value })}
           />

@@ -11,7 +11,7 @@
   <h1>Auction</h1>
   <form method="POST" action="/?/signIn">
     <input type="hidden" name="id" value={page.params.id ?? ''} />
-    <label>Your name <input name="user" required maxlength="40" /></label>
+    <label>Your name <input name="user" required pattern={'.{0,40}'} title="At most 40 characters" /></label>
     <button>Sign in</button>
   </form>
 {/if}

@@ -63,7 +63,14 @@ export function Table({ board, me, users, round, status, problem, propose }: Tab
       {isFacilitator && (
         <form action={(form) => propose?.({ op: 'start', story: String(form.get('story')) })}>
           <fieldset className="panel row" aria-label="Facilitator" disabled={!propose}>
-            <input name="story" aria-label="Next story" placeholder="Next story" maxLength={200} required />
+            <input
+              name="story"
+              aria-label="Next story"
+              placeholder="Next story"
+              pattern=".{0,200}"
+              title="At most 200 characters"
+              required
+            />
             <button>Start round</button>
             <button
               type="button"
