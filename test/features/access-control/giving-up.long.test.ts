@@ -52,7 +52,8 @@ test.each([
   await giveUp(scene, ann);
   await ann.sees('by Ben');
   expect(await lostBy(club, ann)).toEqual(['by Ann']);
-  await expectLines(club, 15_000, [ben, saved]);
+  await club.pass(15_000);
+  expect([ben.group.status().problem, ben.group.yieldState]).toEqual([undefined, null]);
   expect([ann.group.me?.role, ben.group.me?.role, ann.group.yieldState]).toEqual([role, 'owner', null]);
   await expect(ann.group.cancelYield()).rejects.toMatchObject({ code: 'NOT_RECOVERABLE' });
 });
