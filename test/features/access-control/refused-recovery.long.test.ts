@@ -26,6 +26,9 @@ import {
   unresolved,
 } from './refused-club.ts';
 
+/** No split is shown, but nobody else has the restriction that this owner has made. */
+const notInForce = { state: 'unsaved', text: 'Your change of access is not in force yet', buttons: [] };
+
 const split = async (restriction: Restriction = 'editor'): Promise<RefusedScene> =>
   recoverAsFormerOwner(await gather(), restriction);
 
@@ -389,7 +392,7 @@ describe('P56 a rejection', () => {
       await club.leave(ann);
       await expectLines(club, 0, [ben, unresolved]);
       ben.group.dismissSplit();
-      await expectLines(club, 0, [ben, saved]);
+      await expectLines(club, 0, [ben, notInForce]);
       expect((await ben.database.group(ben.group.id))?.rivals ?? []).toEqual([]);
     },
   );
@@ -439,7 +442,7 @@ describe('P56 a rejection', () => {
     ben.group.dismissSplit();
     await club.leave(ben);
     await ben.open();
-    await expectLines(club, 15_000, [ben, saved]);
+    await expectLines(club, 15_000, [ben, notInForce]);
   });
 
   test('by both sides is shown on both, and neither is asked to yield', async () => {
