@@ -3,7 +3,7 @@ import { type Random, seededRandom } from '../../../src/core/random.ts';
 import { bufferSource, keyPairOf } from '../../../src/identity/crypto.ts';
 import { subtle } from '../../../src/identity/subtle.ts';
 import { type HostIdentity, type HostSigner, hostSigner } from '../../../src/identity/host-keys.ts';
-import { hasLinkMark } from '../../../src/identity/link-mark.ts';
+import { hasLinkMark } from '../../../src/ids.ts';
 
 export interface SeededIdentity extends HostIdentity {
   readonly signer: HostSigner;
