@@ -95,6 +95,12 @@ export interface MemberOptions {
    * @internal
    */
   readonly pacesReports?: boolean | undefined;
+  /**
+   * False proposes a requested change of the voters at once, as in the paper, without asking whether a majority
+   * responds (V12). Only the visualizer sets it, whose saved runs must not change. Default: true.
+   * @internal
+   */
+  readonly confirmsRequests?: boolean | undefined;
 }
 
 export const defaultVoterPolicy: VoterPolicy = {

@@ -14,7 +14,7 @@ import type { Origin } from '../transport/messages.ts';
 import { type LinkPolicy, openLinkPolicy } from './link-policy.ts';
 import type { PeerReports } from './peer-reports.ts';
 import type { ProposalBatch } from './commands/proposal-queue.ts';
-import type { MajorityCheck } from './membership/majority-check.ts';
+import type { ConfirmedChanges } from './membership/confirmed-changes.ts';
 import type { MemberFacts } from './membership/member-facts.ts';
 
 /** The policy of one member. An instance must not be shared, because `commands` holds replicated state. */
@@ -125,7 +125,7 @@ export interface MembershipPolicy {
    * Proposes the next membership change that the policy requires. Returns whether a change was proposed.
    * @param sampleMembers returns the leader's facts about each member; null unless this member is the leader
    */
-  reconcile(sampleMembers: () => readonly MemberFacts[] | null, check: Pick<MajorityCheck, 'propose'>): boolean;
+  reconcile(sampleMembers: () => readonly MemberFacts[] | null, check: Pick<ConfirmedChanges, 'propose'>): boolean;
 }
 
 export const unsignedCommands: CommandSigning = {

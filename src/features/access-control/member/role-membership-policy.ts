@@ -8,7 +8,7 @@ import type { Raft } from '../../../core/raft.ts';
 import type { Configuration, NodeId } from '../../../core/types.ts';
 import { hostOf } from '../../../ids.ts';
 import type { AccessTable } from '../table/access-table.ts';
-import type { MajorityCheck } from '../../../member/membership/majority-check.ts';
+import type { ConfirmedChanges } from '../../../member/membership/confirmed-changes.ts';
 import type { MemberFacts } from '../../../member/membership/member-facts.ts';
 import type { MembershipPolicy } from '../../../member/member-policy.ts';
 import { type LeaderLog, UnappliedOperations } from './unapplied-operations.ts';
@@ -22,7 +22,7 @@ interface RoleMembershipPolicyInit {
 }
 
 type SampleMembers = () => readonly MemberFacts[] | null;
-type Check = Pick<MajorityCheck, 'propose'>;
+type Check = Pick<ConfirmedChanges, 'propose'>;
 
 export class RoleMembershipPolicy implements MembershipPolicy {
   readonly #init: RoleMembershipPolicyInit;
