@@ -6,13 +6,21 @@
 import { isOnlyVoter, type MembershipStep } from '../../core/configuration.ts';
 import type { MembershipOptions, MembershipResult } from '../../core/membership-proposals.ts';
 import { nextConfiguration } from '../../core/next-configuration.ts';
-import type { NodeId } from '../../core/types.ts';
+import type { Index, NodeId } from '../../core/types.ts';
 import { MajorityCheck, type MajorityCheckInit } from './majority-check.ts';
+
+interface WaitingChange {
+  readonly check: MajorityCheck;
+  /** The applied index at its first attempt. */
+  readonly dueAt: Index;
+  /** The tick of its last attempt. */
+  readonly attemptedAt: number;
+}
 
 export class ConfirmedChanges {
   readonly #init: MajorityCheckInit;
-  /** The check of each waiting change, by the voters that it leaves, and the tick of its last attempt. */
-  readonly #waiting = new Map<string, { readonly check: MajorityCheck; readonly attemptedAt: number }>();
+  /** By the voters that each change leaves. */
+  readonly #waiting = new Map<string, WaitingChange>();
 
   constructor(init: MajorityCheckInit) {
     this.#init = init;
@@ -40,11 +48,13 @@ export class ConfirmedChanges {
     if (promoted === null && next.voters.length === configuration.voters.length) return true;
     this.#dropLapsed();
     const key = JSON.stringify(next.voters);
-    const check = this.#waiting.get(key)?.check ?? new MajorityCheck(this.#init);
-    this.#waiting.set(key, { check, attemptedAt: raft.ticks });
-    // A voter can respond and then freeze, while the change waits for another one.
-    const isActive = (voter: NodeId): boolean => raft.progressOf(voter)?.recentlyActive === true;
-    return check.confirm(next.voters, promoted, isActive);
+    const { check = new MajorityCheck(this.#init), dueAt = raft.appliedIndex } = this.#waiting.get(key) ?? {};
+    this.#waiting.set(key, { check, dueAt, attemptedAt: raft.ticks });
+    // A voter can respond and then freeze, while the change waits for another. One with a stuck disk responds too.
+    return check.confirm(next.voters, promoted, (voter) => {
+      const progress = raft.progressOf(voter);
+      return progress?.recentlyActive === true && progress.match >= dueAt;
+    });
   }
 
   /** A member repeats its request within an election timeout and a round trip. */

@@ -23,7 +23,7 @@ export class MajorityCheck {
   /**
    * Returns whether a majority of `remaining`, including `successor`, has responded since the first of these calls.
    * @param successor the member that gets a vote or the leadership; null if none does
-   * @param counts excludes voters whose response is too old
+   * @param counts excludes voters whose response proves too little
    */
   confirm(remaining: readonly NodeId[], successor: NodeId | null, counts?: (voter: NodeId) => boolean): boolean {
     const { id, raft, peers } = this.#init;
