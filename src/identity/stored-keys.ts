@@ -67,5 +67,7 @@ export const noKeys: GroupKeys = { cameBy: null, made: [], secrets: [] };
 /** Returns whether the browser has stopped as removed, so that its outboxes must never be sent. */
 export const wasRemoved = (keys: GroupKeys | undefined): boolean => keys?.isOut === true && keys.isUnlisted !== true;
 
-export const withLeaving = ({ isLeaving: _earlier, ...keys }: GroupKeys, isLeaving: boolean): GroupKeys =>
-  isLeaving ? { ...keys, isLeaving } : keys;
+export function withLeaving(earlier: GroupKeys, isLeaving: boolean): GroupKeys {
+  const { isLeaving: _, ...keys } = earlier;
+  return isLeaving ? { ...keys, isLeaving } : keys;
+}
