@@ -287,6 +287,14 @@ export class Year implements Surroundings {
       const isOver = stopped === null && member?.halted === null && !isElsewhere;
       this.#toReload.delete(laptop);
       if (isOver) continue;
+      // A reload cannot end this halt, because the code of the saved state is not deployed again.
+      if (stopped === null && member?.replayDifference?.isRefused === true) {
+        this.#happened('replays accepted', laptop.name);
+        await this.#outcome(
+          laptop.call((group) => group.acceptReplay()),
+          'a replay to be accepted',
+        );
+      }
       if (isElsewhere && stopped === null && laptop.group !== null) {
         this.#happened('groups unlisted', laptop.name);
         for (const command of await commandsOn(laptop.disk, [laptop.group.id])) this.#reportedLost.add(command);
