@@ -58,6 +58,15 @@ test('P57 a link that is replaced alone is not in force until another writer has
   expect(ben.group.status().stopped).toBeNull();
 });
 
+test('P57 a user can stop waiting for devices that are gone, but is told of her next restriction', async () => {
+  const { club, ann } = await replaceAlone();
+  await ann.action('Dismiss')?.run();
+  await load(club, ann);
+  expect(ann.line).toBe(saved);
+  await ann.saveLink('Replace my link');
+  expect(ann.line).toBe(notInForce);
+});
+
 test('P57 its user is told once that the old link has recovered the group', fullTier, async () => {
   const { club, ann, ben, cy, oldLink } = await replaceAlone();
   const { user } = ann;

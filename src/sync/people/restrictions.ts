@@ -68,6 +68,15 @@ export class Restrictions implements Part {
     else if (added.length > 0) this.#reminders.write({ ownLinks: links });
   }
 
+  /** Stops waiting for the present restrictions. The other devices may be gone, which only their users know. */
+  #dismiss(): void {
+    const { restrictions: stored } = this.#reminders.read();
+    const ended = Object.entries(this.#current(stored)).map(
+      ([kind, it]) => [kind, { ...it, isInForce: true }] as const,
+    );
+    this.#reminders.write({ restrictions: { ...(Object(stored) as object), ...Object.fromEntries(ended) } });
+  }
+
   notices(): SyncNotice[] {
     const context = this.#context;
     const { texts } = context;
@@ -78,7 +87,8 @@ export class Restrictions implements Part {
       notices.push({ id: 'ended-link-used', kind: 'people', text: texts.endedLinkUsed, actions: [ok] });
     }
     if (waiting.length > 0) {
-      notices.push({ id: 'not-in-force', kind: 'people', text: texts.putInForce(waiting), actions: [] });
+      const dismiss = context.action(texts.dismiss, () => this.#dismiss());
+      notices.push({ id: 'not-in-force', kind: 'people', text: texts.putInForce(waiting), actions: [dismiss] });
     }
     return notices;
   }

@@ -238,11 +238,17 @@ export class Reunion {
     return true;
   }
 
-  /** A report of another side can outlast it. Nobody dismisses one while the members differ. */
+  /**
+   * A report of another side can outlast it, and a restriction can wait for a device that is gone. Nobody dismisses
+   * either while the members differ, nor the restriction while another member could learn of it.
+   */
   async #dismiss(): Promise<boolean> {
-    const reporting = this.#agree
-      ? this.#members.filter((tab) => tab.button(/^Dismiss/)?.notice.kind === 'status')
-      : [];
+    const isAlone = this.#members.length === 1;
+    const isOutdated = (tab: Tab): boolean => {
+      const notice = tab.button(/^Dismiss/)?.notice;
+      return notice?.kind === 'status' || (isAlone && notice?.id === 'not-in-force');
+    };
+    const reporting = this.#agree ? this.#members.filter(isOutdated) : [];
     for (const tab of reporting) await this.#people.press(tab, /^Dismiss/);
     return reporting.length > 0;
   }
