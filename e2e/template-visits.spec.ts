@@ -8,7 +8,7 @@ import { previewProject } from './previewed-project.ts';
 
 const signOutHook = `
   import { signOut } from 'flotilla';
-  Object.assign(globalThis, { signOutOfTemplate: () => signOut({ discard: true }) });`;
+  Object.assign(globalThis, { signOutOfTemplate: () => signOut({ forgetUser: true, discard: true }) });`;
 
 const statusOf = (page: Page) => page.locator('.flotilla-sync');
 
