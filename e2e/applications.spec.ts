@@ -17,6 +17,8 @@ function threeAt(application: string): { readonly members: 3; readonly url: (to:
 
 const pagesOf = (users: readonly User[]): Page[] => users.map(({ page }) => page);
 
+const syncStatus = (page: Page): Locator => page.locator('.flotilla-sync [data-kind="status"]');
+
 async function addCard(page: Page, title: string): Promise<void> {
   const text = page.getByLabel('New card in To do');
   await text.fill(title);
@@ -39,20 +41,19 @@ async function changeOffline(
   const [leader, one, other] = users;
   // The tabs crash without a graceful shutdown, so the group has no quorum.
   await Promise.all([leader.crash(), other.crash()]);
-  const connection = one.page.getByLabel('Connection');
-  await expect(connection).toContainText('Your changes are waiting');
+  const status = syncStatus(one.page);
+  await expect(one.page.getByLabel('Connection')).toContainText('Waiting');
   await act(one.page);
-  await expect(connection).toContainText('1 waiting to be sent');
-  await expect(connection).toContainText('saved on this device');
+  await expect(status).toContainText('1 unsaved change');
   await one.reload();
-  await expect(connection).toContainText('1 waiting to be sent');
+  await expect(status).toContainText('1 unsaved change');
   await expect(shows(one.page)).toHaveCount(1);
   await Promise.all([leader.reopen(), other.reopen()]);
   for (const page of pagesOf(users)) {
     await expect(page.getByLabel('Connection')).toContainText('Connected');
     await expect(shows(page)).toHaveCount(1);
   }
-  await expect(connection).not.toContainText('to be sent');
+  await expect(status).toContainText('All changes are saved');
 }
 
 test('the Examples page leads to each application, which marks Examples in the top bar @long', async ({
@@ -90,17 +91,17 @@ test('two tabs of one user share a board, and a card added offline is sent after
   for (const page of [second, ...pagesOf(users)]) await expect(toDo(page)).toContainText('Buy paint');
 
   await Promise.all(friends.map((friend) => friend.crash()));
-  await expect(second.getByLabel('Connection')).toContainText('Your changes are waiting');
+  await expect(second.getByLabel('Connection')).toContainText('Waiting');
   await addCard(second, 'Repair the net');
-  await expect(second.getByLabel('Connection')).toContainText('saved on this device');
+  await expect(syncStatus(first)).toContainText('1 unsaved change in another tab');
   await second.close();
   await first.close();
   const next = await open();
   await expect(toDo(next).getByText('Repair the net')).toHaveCount(1);
-  await expect(next.getByLabel('Connection')).toContainText('1 waiting to be sent');
+  await expect(syncStatus(next)).toContainText('1 unsaved change');
   await Promise.all(friends.map((friend) => friend.reopen()));
   for (const { page } of friends) await expect(toDo(page).getByText('Repair the net')).toHaveCount(1);
-  await expect(next.getByLabel('Connection')).not.toContainText('to be sent');
+  await expect(syncStatus(next)).toContainText('All changes are saved');
 });
 
 test('a card added or moved in one tab appears in all tabs, and offline changes survive a reload @long', async ({

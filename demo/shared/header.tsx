@@ -1,7 +1,7 @@
 /** The header of an open group: its name, connection status, online users, and share button. */
-import { useConnection, useGroup, usePending, useUsers } from 'flotilla/react';
+import { useConnection, useGroup, useUsers } from 'flotilla/react';
 import { type ReactElement, type ReactNode, useEffect } from 'react';
-import { EditableText } from './editable-text.tsx';
+import { EditableText, type SaveText } from './editable-text.tsx';
 import { WhoIsHere } from './online-users.tsx';
 import { LoadingBar } from './loading-bar.tsx';
 import { addressOfList } from './own-groups.tsx';
@@ -12,13 +12,14 @@ interface HeaderProps {
   /** What users call it; left out where they cannot give it a name. */
   readonly name?: string;
   /** Left out for those who may not. */
-  readonly rename?: ((name: string) => void) | undefined;
+  readonly rename?: SaveText | undefined;
   /** Further buttons. */
   readonly children?: ReactNode;
 }
 
 export function Header({ kind, name = '', rename, children }: HeaderProps): ReactElement {
   const group = useGroup();
+  const { me } = useUsers();
   const title = name || kind.replace(/^./, (letter) => letter.toUpperCase());
   useEffect(() => {
     document.title = title;
@@ -41,6 +42,9 @@ export function Header({ kind, name = '', rename, children }: HeaderProps): Reac
             save={rename}
           />
         )}
+        {me?.role === 'reader' && (
+          <p className="quiet">You have view-only access. An owner can give you edit access.</p>
+        )}
       </div>
       <WhoIsHere />
       <div className="button-row">
@@ -51,31 +55,18 @@ export function Header({ kind, name = '', rename, children }: HeaderProps): Reac
   );
 }
 
+/** A few words, so that the header keeps its height. The sync status explains any problem. */
 function Status(): ReactElement {
-  const { isGoing, hasPeers, cause, noLeader, problem } = useConnection((status) => ({
-    isGoing: status.phase === 'running' && status.noLeader === null && status.member.halted === null,
+  const { isGoing, hasPeers, cause } = useConnection((status) => ({
+    isGoing: status.phase === 'running' && status.noLeader === null,
     hasPeers: status.link.connected.length > 0,
     cause: status.cause,
-    noLeader: status.noLeader,
-    problem: status.problem,
   }));
-  const pending = usePending();
-  const { me } = useUsers();
-  const together = problem ?? (hasPeers ? 'Connected' : 'Only you are here');
-  const waiting = cause?.kind === 'loading' ? 'Loading the latest data…' : `Your changes are waiting: ${problem}.`;
-  const obstacle = problem === noLeader ? waiting : problem;
+  const together = hasPeers ? 'Connected' : 'Only you are here';
   return (
     <>
       <span role="status" aria-label="Connection" className={isGoing ? 'going' : 'stuck'}>
-        {isGoing ? together : obstacle}
-        {pending.length > 0 && (
-          <span>
-            {' '}
-            {pending.length} waiting to be sent
-            {pending.every(({ isPersisted }) => isPersisted) && ', saved on this device'}.
-          </span>
-        )}
-        {me?.role === 'reader' && <span>You have view-only access. An owner can give you edit access.</span>}
+        {isGoing ? together : 'Waiting…'}
       </span>{' '}
       <LoadingBar cause={cause} />
     </>

@@ -15,8 +15,17 @@ import {
   openGroup,
   openRoom,
   RaftError,
+  type SyncOptions,
 } from 'flotilla';
-import { GroupProvider, type OpeningProgress, useConnection, useGroup, useOpenGroup } from 'flotilla/react';
+import {
+  GroupProvider,
+  type OpenGroupResult,
+  type OpeningProgress,
+  useConnection,
+  useGroup,
+  useOpenGroup,
+  useSyncStatus,
+} from 'flotilla/react';
 import { type ReactElement, type ReactNode, StrictMode, useEffect, useState } from 'react';
 import { ConfirmJoin } from './confirm-join.tsx';
 import { iceServers } from './ice-servers.ts';
@@ -29,6 +38,7 @@ import { inviteAt, signalingHere } from './signaling.ts';
 import { explainFailure } from './start-problem.ts';
 import { createTranslatableRoot } from './translatable-root.ts';
 import { userName } from './user-name.ts';
+import '../../src/sync/sync-status.css';
 import './page.css';
 
 /** What the address of a group that this browser has begins with. */
@@ -67,14 +77,13 @@ async function enter<State, Command, Result>(
   };
   const group = await open();
   group.presence.set({ name: userName(browserStorage), does: null, to: null });
-  // Upgrades a group created with an earlier version of this page. Only owners may, once most members run this version.
-  if (machine.version > 1) group.upgrade({ timeoutMs: Infinity }).catch(() => undefined);
   return group;
 }
 
 interface PageProps<State, Command, Result> {
   readonly kind: string;
   readonly machine: MachineDefinition<State, Command, Result>;
+  readonly sync: SyncOptions<State, Command, Result>;
   readonly children: ReactNode;
 }
 
@@ -99,6 +108,7 @@ function Page<State, Command, Result>(props: PageProps<State, Command, Result>):
 function OpenedPage<State, Command, Result>({
   kind,
   machine,
+  sync,
   children,
 }: PageProps<State, Command, Result>): ReactElement {
   const opened = useOpenGroup((progress) => enter(machine, progress), {});
@@ -112,7 +122,7 @@ function OpenedPage<State, Command, Result>({
       {groups && <SameName groups={groups} open={(id, signal) => enter(machine, { id, signal })} />}
       {group !== null && (
         <GroupProvider group={group}>
-          <OpenGroup kind={kind}>{children}</OpenGroup>
+          <OpenGroup {...{ kind, sync, opened }}>{children}</OpenGroup>
         </GroupProvider>
       )}
       {opened.status === 'opening' && (
@@ -129,33 +139,61 @@ function OpenedPage<State, Command, Result>({
   );
 }
 
-function OpenGroup({ kind, children }: Pick<PageProps<unknown, unknown, unknown>, 'kind' | 'children'>): ReactElement {
+interface OpenGroupProps<State, Command, Result> extends Omit<PageProps<State, Command, Result>, 'machine'> {
+  readonly opened: OpenGroupResult<State, Command, Result, Here>;
+}
+
+/** The application, and below it the sync status. Its tracker also upgrades a group of an earlier version. */
+function OpenGroup<State, Command, Result>({
+  kind,
+  sync,
+  opened,
+  children,
+}: OpenGroupProps<State, Command, Result>): ReactElement {
+  const { state, show } = useSyncStatus(opened, { noun: kind, linkAddress: () => addressOfList, ...sync });
   const group = useGroup();
   // The invite changes together with the status.
   const invite = useConnection(() => group.invite);
   const isOnlyCopy = useConnection(({ copies }) => copies === 1);
-  const stopped = useConnection((status) => status.stopped);
   useEffect(() => {
     // So that a reload opens it again. The invite is another one after a user was removed.
     if (room === null) history.replaceState(null, '', invite);
   }, [invite]);
-  if (stopped !== null) {
-    return (
-      <Notice kind={kind} title={`You do not have access to this ${kind}`}>
-        {stopped.userMessage}
-      </Notice>
-    );
-  }
+  useEffect(keepPageHeight, []);
   return (
     <>
-      {children}
-      {isOnlyCopy && (
+      {state === 'blocked' && (
+        <header>
+          <h1>This {kind} has stopped</h1>
+          <a href={addressOfList}>Your {kind}s</a>
+        </header>
+      )}
+      {/* It stays mounted, so that its fields keep their text. */}
+      <div className="application" hidden={state === 'blocked'}>
+        {children}
+      </div>
+      <div ref={show} />
+      {isOnlyCopy && state !== 'blocked' && (
         <footer className="quiet">
           Only this browser has the latest changes. <button onClick={() => void saveCopy(group.id)}>Save a copy</button>
         </footer>
       )}
     </>
   );
+}
+
+/** Keeps the page from shrinking until the window is resized. A scrolled page would jump when a notice goes. */
+function keepPageHeight(): () => void {
+  const { body } = document;
+  const release = (): void => void body.style.removeProperty('min-height');
+  const observer = new ResizeObserver(() => (body.style.minHeight = getComputedStyle(body).height));
+  observer.observe(body);
+  addEventListener('resize', release);
+  return () => {
+    observer.disconnect();
+    removeEventListener('resize', release);
+    release();
+  };
 }
 
 interface NoticeProps {
@@ -192,11 +230,13 @@ async function saveCopy(group: GroupId): Promise<void> {
 /**
  * Shows an application once its group is open.
  * @param kind what users call one of its groups: `board`
+ * @param sync options of the sync status, such as `describe`. Components write with `trackSync(group).submit`.
  */
 export function showPage<State, Command, Result>(
   kind: string,
   machine: MachineDefinition<State, Command, Result>,
   content: ReactElement,
+  sync: NoInfer<SyncOptions<State, Command, Result>> = {},
 ): void {
   const root = document.querySelector('#root');
   if (root === null) throw new Error('the page has no root');
@@ -206,7 +246,7 @@ export function showPage<State, Command, Result>(
   });
   createTranslatableRoot(root).render(
     <StrictMode>
-      <Page kind={kind} machine={machine}>
+      <Page kind={kind} machine={machine} sync={sync}>
         {content}
       </Page>
     </StrictMode>,
