@@ -37,6 +37,8 @@ export function EditableText({ label, value, maxLength, save, ...input }: Editab
         className="editable"
         aria-label={label}
         aria-invalid={isTooLong}
+        // Otherwise the sync status reports a text as unsaved that `save` has put elsewhere than in a command.
+        data-reload-safe={draft === null ? '' : undefined}
         value={draft?.text ?? value}
         autoComplete="off"
         onChange={({ target }) => setDraft({ text: target.value, was: draft?.was ?? value })}

@@ -159,21 +159,22 @@ function OpenGroup<State, Command, Result>({
     // So that a reload opens it again. The invite is another one after a user was removed.
     if (room === null) history.replaceState(null, '', invite);
   }, [invite]);
-  useEffect(keepPageHeight, []);
+  const isBlocked = state === 'blocked';
+  useEffect(() => (isBlocked ? undefined : keepPageHeight()), [isBlocked]);
   return (
     <>
-      {state === 'blocked' && (
+      {isBlocked && (
         <header>
           <h1>This {kind} has stopped</h1>
           <a href={addressOfList}>Your {kind}s</a>
         </header>
       )}
       {/* It stays mounted, so that its fields keep their text. */}
-      <div className="application" hidden={state === 'blocked'}>
+      <div className="application" hidden={isBlocked}>
         {children}
       </div>
       <div ref={show} />
-      {isOnlyCopy && state !== 'blocked' && (
+      {isOnlyCopy && !isBlocked && (
         <footer className="quiet">
           Only this browser has the latest changes. <button onClick={() => void saveCopy(group.id)}>Save a copy</button>
         </footer>
