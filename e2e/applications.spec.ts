@@ -138,6 +138,8 @@ test('a user can create, name, share and edit a board, and find it in the board 
   await addCard(page, 'Buy paint');
   await page.getByLabel('Name of this board').fill('The boat');
   await page.getByLabel('Name of this board').press('Enter');
+  await callMe(page, 'Ann');
+  await expect(syncStatus(page)).toContainText('All changes are saved');
   await page.getByRole('button', { name: 'Share' }).click();
   await expect(page.getByText('The link only works on this computer')).toBeVisible();
   const link = await page.getByLabel('Link', { exact: true }).inputValue();
@@ -157,6 +159,101 @@ test('a user can create, name, share and edit a board, and find it in the board 
   await page.keyboard.press('Enter');
   await page.getByRole('button', { name: 'Undo' }).click();
   await expect(page.getByText('Buy paint')).toBeVisible();
+});
+
+test("a card's typed text survives another user's move, edit and removal, a reload, and being too long @long", async ({
+  cluster,
+  demo,
+}) => {
+  const { members: users } = await cluster(threeAt(`${demo}board/`));
+  const [{ page: ann }, second] = users;
+  const bob = second.page;
+  await bob.setViewportSize({ width: 375, height: 667 });
+  const text = bob.getByLabel('Card text');
+  await addCard(ann, 'Paint');
+  await bob.getByRole('button', { name: 'Paint', exact: true }).click();
+  await bob.keyboard.press('Backspace');
+  await bob.keyboard.type('Buy paint');
+  for (const _ of 'paint') await bob.keyboard.press('ArrowLeft');
+  await ann.getByRole('button', { name: 'Move Paint' }).press('ArrowRight');
+  await expect(bob.getByRole('region', { name: 'Doing' }).getByLabel('Card text')).toBeFocused();
+  await bob.keyboard.type('red ');
+  await expect(text).toHaveValue('Buy red paint');
+
+  await ann.getByRole('button', { name: 'Paint', exact: true }).click();
+  await ann.getByLabel('Card text').fill('Buy oil');
+  await ann.keyboard.press('Enter');
+  await expect(bob.getByText('has meanwhile been changed to “Buy oil”')).toBeInViewport();
+  await bob.keyboard.press('Enter');
+  await second.reload();
+  await expect(text).toHaveValue('Buy red paint');
+  await expect(ann.getByRole('main')).toContainText('Buy oil');
+  await bob.getByRole('button', { name: 'Save mine' }).click();
+  await expect(ann.getByRole('main')).toContainText('Buy red paint');
+
+  const long = 'word '.repeat(50);
+  await bob.getByRole('button', { name: 'Buy red paint', exact: true }).click();
+  await bob.keyboard.insertText(long);
+  await bob.keyboard.press('Enter');
+  await expect(bob.getByText('A card holds at most 200 characters')).toBeInViewport();
+  await expect(text).toHaveValue(long);
+  await bob.getByRole('button', { name: 'OK', exact: true }).click();
+
+  await text.fill('Buy a brush');
+  await ann.getByRole('button', { name: 'Buy red paint', exact: true }).click();
+  await ann.getByRole('button', { name: 'Remove', exact: true }).click();
+  await bob.getByRole('button', { name: 'Keep my text' }).click();
+  await expect(ann.getByRole('region', { name: 'To do' })).toContainText('Buy a brush');
+});
+
+test("a scrolled phone shows each refused change to a board, and an undo keeps another user's name @long", async ({
+  cluster,
+  demo,
+}) => {
+  const group = await cluster(threeAt(`${demo}board/`));
+  const [first, second, third] = group.members;
+  const ann = first.page;
+  const bob = second.page;
+  await bob.setViewportSize({ width: 375, height: 667 });
+  const name = (page: Page): Locator => page.getByLabel('Name of this board');
+  const rename = async (page: Page, to: string): Promise<void> => {
+    await name(page).fill(to);
+    await name(page).press('Enter');
+  };
+  await rename(ann, 'The boat');
+  await expect(name(bob)).toHaveValue('The boat');
+  await name(bob).fill('');
+  await bob.keyboard.insertText('x'.repeat(81));
+  await expect(bob.getByText('Use at most 80 characters')).toBeVisible();
+  await rename(bob, 'Our boat');
+  await expect(name(ann)).toHaveValue('Our boat');
+  await ann.getByRole('button', { name: 'Undo' }).click();
+  await expect(ann.getByText('Someone else has named the board “Our boat”')).toBeVisible();
+  await expect(name(ann)).toHaveValue('Our boat');
+
+  for (let i = 0; i < 20; i++) await addCard(ann, `Card ${i}`);
+  await expect(bob.getByRole('main')).toContainText('Card 19');
+  const partition = await group.partition([first, third], [second]);
+  const move = (page: Page, card: number): Promise<void> =>
+    page.getByRole('button', { name: `Move Card ${card}`, exact: true }).press('ArrowRight');
+  for (const card of [0, 1]) {
+    await move(ann, card);
+    await move(ann, card);
+    await move(bob, card);
+  }
+  await expect(syncStatus(ann)).not.toContainText('Saving');
+  await bob.evaluate(() => scrollTo(0, 400));
+  await partition.undo();
+  const refusals = bob.getByText('Not saved: Someone else has moved this card to “Done”');
+  await expect(refusals).toHaveCount(2);
+  await expect(refusals.first()).toBeInViewport();
+  const card = bob.getByRole('button', { name: 'Card 10', exact: true });
+  const place = await card.boundingBox();
+  await bob.getByRole('button', { name: 'Discard', exact: true }).first().click();
+  await expect(refusals).toHaveCount(1);
+  expect(await card.boundingBox()).toEqual(place);
+  await bob.getByRole('button', { name: 'Move anyway' }).click();
+  await expect(ann.getByRole('region', { name: 'Doing' }).getByRole('listitem')).toHaveCount(1);
 });
 
 test('when two boards have the same room name, a user picks one, and the room then opens that board @long', async ({

@@ -110,15 +110,15 @@ const examples: readonly Example[] = [
     commands: (number) => [
       { op: 'add', id: `x${number}`, title: 'x', ...place },
       { op: 'edit', id: 'target', title: 'other', was: 'target' },
-      { op: 'move', id: 'target', column: 'Doing', before: null, undoes: true },
-      { op: 'remove', id: 'x' },
-      { op: 'name', name: 'x' },
+      { op: 'move', id: 'target', column: 'Doing', before: null, saw: { title: 'target', ...place }, undoes: true },
+      { op: 'remove', id: 'x', saw: { title: 'x', ...place } },
+      { op: 'name', name: 'x', was: '' },
     ],
     nasty: [
       { op: 'add', id: 'target', title: 'target', ...place },
-      ...nasty.flatMap((title) => [
+      ...nasty.flatMap((title, i) => [
         { op: 'add', id: title, title, ...place },
-        { op: 'name', name: title },
+        { op: 'name', name: title, was: nasty[i - 1] ?? '' },
       ]),
       ...Array.from({ length: 150 }, (_, i) => ({ op: 'add', id: `${i}`, title: 'W'.repeat(200), ...place })),
     ],

@@ -1,24 +1,23 @@
 /** One card: its text, its last editor, and the users who are working on it. A click opens it for editing. */
 import { usePending, useUsers, usePresence } from 'flotilla/react';
-import type { ReactElement } from 'react';
+import { type ReactElement, useLayoutEffect, useRef } from 'react';
 import { here, Initial } from '../shared/online-users.tsx';
 import { UntrustedValue } from '../shared/untrusted-value.tsx';
 import type { Drag } from './dragging.ts';
 import { type Card, columns } from './earlier-machines.ts';
-import { type BoardCommand, type CardCommand, maxTitle } from './machine.ts';
-
-/** The card that this page has open, with what was typed so far. */
-export interface OpenCard {
-  readonly card: Card;
-  readonly text: string;
-}
+import { type BoardCommand, seenIn } from './machine.ts';
+import { fields, useDraft, useSync } from './sync.ts';
 
 interface CardProps {
   readonly card: Card;
   /** Null if it is not the one that is dragged. */
   readonly drag: Drag | null;
   readonly mayWrite: boolean;
-  readonly open: () => void;
+  /** Of all columns. */
+  readonly cards: readonly Card[];
+  /** Whether the user is working in this card's form. */
+  readonly isOpen: boolean;
+  readonly setOpen: (id: string | null) => void;
   /** A key was pressed at the handle. */
   readonly press: (key: string) => void;
 }
@@ -26,7 +25,13 @@ interface CardProps {
 /** The card whose handle has had the focus last. In another column it is another element, which gets the focus then. */
 let held = '';
 
-export function CardView({ card, drag, mayWrite, open, press }: CardProps): ReactElement {
+/** A card with unsaved text keeps its form, also after a reload. */
+export function BoardCard(props: CardProps): ReactElement {
+  const [, text] = useDraft(fields.card(props.card.id));
+  return props.isOpen || text !== undefined ? <CardForm {...props} /> : <CardView {...props} />;
+}
+
+function CardView({ card, drag, mayWrite, setOpen, press }: CardProps): ReactElement {
   const { id, title } = card;
   const busy = usePresence(here, ({ others }) => others.find(({ value }) => value.to === id)?.value);
   const { users } = useUsers();
@@ -40,7 +45,7 @@ export function CardView({ card, drag, mayWrite, open, press }: CardProps): Reac
     >
       <UntrustedValue value={card}>
         {mayWrite ? (
-          <button className="text" onClick={open}>
+          <button className="text" onClick={() => setOpen(id)}>
             <bdi>{title}</bdi>
           </button>
         ) : (
@@ -80,43 +85,63 @@ export function CardView({ card, drag, mayWrite, open, press }: CardProps): Reac
   );
 }
 
-interface CardFormProps extends OpenCard {
-  readonly type: (text: string) => void;
-  /** Closes the card, and makes these changes. */
-  readonly close: (...changes: readonly CardCommand[]) => void;
-}
+/** The selection in the last form. In another column, the form is another element, which restores it. */
+let selection: { readonly id: string; readonly start: number; readonly end: number } | null = null;
 
-export function CardForm({ card, text, type, close }: CardFormProps): ReactElement {
+function CardForm({ card, cards, isOpen, setOpen }: CardProps): ReactElement {
   const { id } = card;
-  const title = text.trim();
-  const edits: readonly CardCommand[] =
-    title === '' || title === card.title ? [] : [{ op: 'edit', id, title, was: card.title }];
+  const { submit } = useSync();
+  const [draft, text = card.title] = useDraft(fields.card(id));
+  const field = useRef<HTMLTextAreaElement>(null);
+  useLayoutEffect(() => {
+    const element = field.current;
+    if (element === null || !isOpen) return;
+    if (!element.form?.contains(document.activeElement)) {
+      element.focus();
+      if (selection?.id === id) element.setSelectionRange(selection.start, selection.end);
+      else element.select();
+    }
+    return () => {
+      const hasFocus = element.form?.contains(document.activeElement);
+      selection = hasFocus ? { id, start: element.selectionStart, end: element.selectionEnd } : null;
+    };
+  }, [id, isOpen]);
+  /** Leaves the form, which saves it. Only on blur does a draft refuse to overwrite a newer text. */
+  const close = (): void => {
+    field.current?.focus();
+    field.current?.blur();
+  };
+  const saw = seenIn(cards, id);
   return (
     <li data-card={id} className="card open">
       <form
+        data-reload-safe
+        onFocus={() => setOpen(id)}
         onBlur={({ currentTarget, relatedTarget }) => {
-          if (!currentTarget.contains(relatedTarget)) close(...edits);
+          if (currentTarget.contains(relatedTarget)) return;
+          draft.save();
+          setOpen(null);
         }}
-        onKeyDown={({ key }) => {
-          if (key === 'Escape') close();
+        onKeyDown={({ key, nativeEvent }) => {
+          if (key !== 'Escape' || nativeEvent.isComposing) return;
+          draft.discard();
+          close();
         }}
       >
         <textarea
+          ref={field}
           aria-label="Card text"
           value={text}
-          maxLength={maxTitle}
-          autoFocus
-          onFocus={({ target }) => target.select()}
-          onChange={({ target }) => type(target.value)}
+          onChange={({ target }) => draft.type(target.value)}
           onKeyDown={(event) => {
-            if (event.key !== 'Enter') return;
+            if (event.key !== 'Enter' || event.nativeEvent.isComposing) return;
             event.preventDefault();
-            close(...edits);
+            close();
           }}
         />
         {/* Keep the focus in the text while a button is pressed, because losing it closes the card. */}
         <p onMouseDown={(event) => event.preventDefault()}>
-          <button type="button" className="primary" onClick={() => close(...edits)}>
+          <button type="button" className="primary" onClick={close}>
             Save
           </button>
           {columns
@@ -125,12 +150,22 @@ export function CardForm({ card, text, type, close }: CardFormProps): ReactEleme
               <button
                 key={column}
                 type="button"
-                onClick={() => close(...edits, { op: 'move', id, column, before: null })}
+                onClick={() => {
+                  close();
+                  submit({ op: 'move', id, column, before: null, saw });
+                }}
               >
                 → {column}
               </button>
             ))}
-          <button type="button" onClick={() => close({ op: 'remove', id })}>
+          <button
+            type="button"
+            onClick={() => {
+              draft.discard();
+              close();
+              submit({ op: 'remove', id, saw });
+            }}
+          >
             Remove
           </button>
         </p>

@@ -1,7 +1,7 @@
 /** Moves cards with a mouse, a pen or a finger, and with the arrow keys. */
 import { type PointerEvent, useRef, useState } from 'react';
 import { type Card, columns } from './earlier-machines.ts';
-import type { Place } from './machine.ts';
+import type { Place } from './third-machine.ts';
 
 export interface Drag {
   readonly id: string;

@@ -1,126 +1,108 @@
-/** The board's machine: cards in columns. It resolves conflicting changes in the same order on every member. */
-import { type Author, defineMachine, type PeopleMachine } from 'flotilla';
+/**
+ * The board's machine: cards in columns. Each command that overwrites or deletes names what its user saw, and is
+ * rejected if the board has something else by then.
+ */
+import { defineMachine, type PeopleMachine } from 'flotilla';
 import { z } from 'zod';
-import { type Card, type Column, columns, second } from './earlier-machines.ts';
+import { type Card, columns } from './earlier-machines.ts';
+import { type Board, type Place, third } from './third-machine.ts';
 
-export interface Board {
-  /** Empty until users give it one. */
-  readonly name: string;
-  /** In the order in which the columns show them. */
-  readonly cards: readonly Card[];
+/** A card as its user saw it. */
+interface Seen extends Place {
+  readonly title: string;
 }
 
-/** Where a card goes: before another one, or to the end of the column. */
-export interface Place {
-  readonly column: Column;
-  readonly before: string | null;
-}
-
-interface OfCard {
-  readonly id: string;
-  /** Set on an undo command, which is rejected if another user has changed the card since. */
+/** `saw`, and the `was` of a name, are null in a command that an earlier version has left in the outbox. */
+export type BoardCommand = (
+  | { readonly op: 'name'; readonly name: string; readonly was: string | null }
+  | ({ readonly op: 'add'; readonly id: string; readonly title: string } & Place)
+  | { readonly op: 'edit'; readonly id: string; readonly title: string; readonly was: string }
+  | ({ readonly op: 'move'; readonly id: string; readonly saw: Seen | null } & Place)
+  | { readonly op: 'remove'; readonly id: string; readonly saw: Seen | null }
+) & {
+  /** Set on an undo command, which is also rejected if another user has changed the card since. */
   readonly undoes?: true | undefined;
-}
+};
 
-export type CardCommand =
-  | ({ readonly op: 'add'; readonly title: string } & Place & OfCard)
-  /** `was` is the title that the user saw when they started editing. */
-  | ({ readonly op: 'edit'; readonly title: string; readonly was: string } & OfCard)
-  | ({ readonly op: 'move' } & Place & OfCard)
-  | ({ readonly op: 'remove' } & OfCard);
-
-export type BoardCommand = CardCommand | { readonly op: 'name'; readonly name: string };
-
-export const maxTitle = 200;
-const maxCards = 200;
-
-const title = z.string().min(1).max(maxTitle);
 const id = z.string().min(1).max(50);
-const ofCard = { id, undoes: z.literal(true).optional() } as const;
+const name = z.string().max(80);
+const title = z.string().min(1).max(200, 'A card holds at most 200 characters. Shorten your text.');
+const undoes = z.literal(true).optional();
 const place = { column: z.enum(columns), before: id.nullable() } as const;
+const saw = z.object({ title, ...place }).nullable();
 
 /** Commands come from other pages, which may send anything. The machine rejects invalid ones, in every tab alike. */
 const command: z.ZodType<BoardCommand> = z.discriminatedUnion('op', [
-  z.object({ op: z.literal('name'), name: z.string().max(80) }),
-  z.object({ op: z.literal('add'), title, ...place, ...ofCard }),
-  z.object({ op: z.literal('edit'), title, was: title, ...ofCard }),
-  z.object({ op: z.literal('move'), ...place, ...ofCard }),
-  z.object({ op: z.literal('remove'), ...ofCard }),
+  z.object({ op: z.literal('name'), name, was: name.nullable(), undoes }),
+  z.object({ op: z.literal('add'), id, title, ...place, undoes }),
+  z.object({ op: z.literal('edit'), id, title, was: title, undoes }),
+  z.object({ op: z.literal('move'), id, ...place, saw, undoes }),
+  z.object({ op: z.literal('remove'), id, saw, undoes }),
 ]);
 
-/** If the other card was removed or moved meanwhile, this one goes to the end. */
-function insert(cards: readonly Card[], card: Card, before: string | null): readonly Card[] {
-  const place = cards.findIndex(({ id, column }) => id === before && column === card.column);
-  return place === -1 ? [...cards, card] : cards.toSpliced(place, 0, card);
-}
+const unchecked = 'You made this change with an earlier version of the page. Check that you still want it.';
 
-function change(cards: readonly Card[], command: CardCommand, { id: by }: Author): readonly Card[] {
-  const { id } = command;
-  const card = cards.find((each) => each.id === id);
-  const others = cards.filter((each) => each !== card);
-  if (command.op === 'add') {
-    if (card !== undefined) throw new Error('This card is already on the board.');
-    if (cards.length >= maxCards) throw new Error('The board is full: remove a card first.');
-    const { title, column, before } = command;
-    return insert(cards, { id, title, column, by }, before);
+/** Returns why a command would overwrite something that its user has not seen, or null. */
+function conflictOf({ name, cards }: Board, command: BoardCommand): string | null {
+  if (command.op === 'name') {
+    if (command.was === null) return unchecked;
+    if (command.was === name) return null;
+    return `Someone else has ${name === '' ? "removed the board's name" : `named the board “${name}”`}.`;
   }
-  if (card === undefined) {
-    // Two users may remove the same card.
-    if (command.op === 'remove') return cards;
-    throw new Error('Someone else has removed this card.');
-  }
-  if (command.undoes && card.by !== by) throw new Error('Someone else has changed this card since then.');
-  if (command.op === 'remove') return others;
-  if (command.op === 'move') return insert(others, { ...card, column: command.column, by }, command.before);
-  if (card.title !== command.was) throw new Error(`Someone else has changed this card. It now says “${card.title}”.`);
-  return cards.map((each) => (each === card ? { ...card, title: command.title, by } : each));
+  // Version 3 checks the text of an edit, and handles a missing card.
+  if (command.op === 'add' || command.op === 'edit') return null;
+  const card = cards.find(({ id }) => id === command.id);
+  if (card === undefined) return null;
+  if (command.saw === null) return unchecked;
+  if (card.column !== command.saw.column) return `Someone else has moved this card to “${card.column}”.`;
+  if (command.op === 'move' || card.title === command.saw.title) return null;
+  return `Someone else has changed this card. It now says “${card.title}”.`;
 }
 
 export const board: PeopleMachine<Board, BoardCommand, null> = defineMachine({
-  name: second.name,
-  version: 3,
-  previous: second,
-  initial: { name: '', cards: [] },
+  name: third.name,
+  version: 4,
+  previous: third,
+  initial: third.initial,
   command,
   may: 'editor',
-  migrate: (cards) => ({ name: '', cards }),
-  // Earlier versions always add a card at the end of the first column, and cannot undo.
+  migrate: (state) => state,
   migrateCommand(earlier) {
-    const old = earlier as BoardCommand;
-    return old.op === 'add' ? { ...old, column: columns[0], before: null } : old;
+    if (earlier.op === 'name') return { ...earlier, was: null };
+    return earlier.op === 'move' || earlier.op === 'remove' ? { ...earlier, saw: null } : earlier;
   },
-  revertCommand(current) {
-    if (current.op === 'name' || current.op === 'edit' || current.undoes) return undefined;
-    if (current.op !== 'add') return current;
-    const { op, id, title, column, before } = current;
-    return column === columns[0] && before === null ? { op, id, title } : undefined;
+  // Version 3 could erase another user's text with these two, so they wait for the upgrade.
+  revertCommand: (current) => (current.op === 'name' || current.op === 'remove' ? undefined : current),
+  apply(state, command: BoardCommand, context) {
+    const conflict = conflictOf(state, command);
+    if (conflict !== null) throw new Error(conflict);
+    return third.apply(state, command, context);
   },
-  apply: (board, command: BoardCommand, { author }) => ({
-    state:
-      command.op === 'name'
-        ? { ...board, name: command.name }
-        : { ...board, cards: change(board.cards, command, author) },
-    result: null,
-  }),
 });
 
-/** Where a card is now. */
-export function placeOf(cards: readonly Card[], id: string): Place | null {
-  const at = cards.findIndex((card) => card.id === id);
-  const column = cards[at]?.column;
-  if (column === undefined) return null;
-  return { column, before: cards.slice(at + 1).find((card) => card.column === column)?.id ?? null };
+/** Returns a card's text and place, or null if the card is gone. */
+export function seenIn(cards: readonly Card[], id: string): Seen | null {
+  const card = cards.find((each) => each.id === id);
+  if (card === undefined) return null;
+  const { title, column } = card;
+  const next = cards.slice(cards.indexOf(card) + 1).find((each) => each.column === column);
+  return { title, column, before: next?.id ?? null };
 }
 
-/** Returns the command that undoes `command`, or null if there is nothing to undo. Call it before proposing. */
-export function undoOf({ name, cards }: Board, command: BoardCommand): BoardCommand | null {
-  if (command.op === 'name') return { op: 'name', name };
-  const { id } = command;
-  if (command.op === 'add') return { op: 'remove', id, undoes: true };
-  const card = cards.find((each) => each.id === id);
-  const place = placeOf(cards, id);
-  if (card === undefined || place === null) return null;
-  if (command.op === 'remove') return { op: 'add', id, title: card.title, ...place };
-  if (command.op === 'move') return { op: 'move', id, ...place, undoes: true };
-  return { op: 'edit', id, title: card.title, was: command.title, undoes: true };
+/** Returns the command that undoes `command`, or null if it cannot be undone. */
+export function undoOf(command: BoardCommand): BoardCommand | null {
+  if (command.undoes) return null;
+  if (command.op === 'name') {
+    return command.was === null ? null : { op: 'name', name: command.was, was: command.name, undoes: true };
+  }
+  const undo = { id: command.id, undoes: true } as const;
+  if (command.op === 'edit') return { op: 'edit', ...undo, title: command.was, was: command.title };
+  if (command.op === 'add') {
+    const { title, column, before } = command;
+    return { op: 'remove', ...undo, saw: { title, column, before } };
+  }
+  if (command.saw === null) return null;
+  const { title, ...from } = command.saw;
+  if (command.op === 'remove') return { op: 'add', ...undo, title, ...from };
+  return { op: 'move', ...undo, ...from, saw: { title, column: command.column, before: command.before } };
 }

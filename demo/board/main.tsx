@@ -1,18 +1,19 @@
 /**
  * A shared board. Changes appear optimistically, before they commit. If two changes conflict, the machine rejects one,
- * and the page reports it.
+ * and the sync status keeps it for its user.
  */
 import { useGroup, useUsers, usePresence, useReplicated } from 'flotilla/react';
 import { Fragment, type ReactElement, type SubmitEvent, useEffect, useState } from 'react';
-import { type Failure, useCommands } from '../shared/commands.ts';
 import { Header } from '../shared/header.tsx';
 import { here } from '../shared/online-users.tsx';
 import { showPage } from '../shared/page.tsx';
 import { UsersPanel } from '../shared/users-panel.tsx';
-import { CardForm, CardView, type OpenCard } from './card.tsx';
+import { BoardCard } from './card.tsx';
 import { type Drag, placeBeside, useDragging } from './dragging.ts';
 import { type Card, type Column, columns } from './earlier-machines.ts';
-import { board, type Board, type BoardCommand, type CardCommand, maxTitle, placeOf, undoOf } from './machine.ts';
+import { board, type BoardCommand, seenIn, undoOf } from './machine.ts';
+import { fields, syncOptions, useDraft, useSync } from './sync.ts';
+import type { Board, Place } from './third-machine.ts';
 import './board.css';
 
 const hints: Readonly<Record<Column, string>> = {
@@ -22,44 +23,37 @@ const hints: Readonly<Record<Column, string>> = {
 };
 
 function BoardPage(): ReactElement {
-  const group = useGroup<Board, BoardCommand, null>();
   const { name, cards } = useReplicated<Board>(undefined, { optimistic: true });
   const mayWrite = useUsers().me?.role !== 'reader';
-  const { propose, failure } = useCommands<BoardCommand>();
-  const [undos, setUndos] = useState<readonly BoardCommand[]>([]);
-  const [open, setOpen] = useState<OpenCard | null>(null);
+  const { submit } = useSync();
+  const undo = useUndo();
+  const [open, setOpen] = useState<string | null>(null);
+  // Another user may remove the open card. The sync status then keeps its text.
+  if (open !== null && seenIn(cards, open) === null) setOpen(null);
 
-  const change = (command: BoardCommand): void => {
-    const undo = undoOf(group.optimistic, command);
-    if (undo !== null) setUndos((all) => [...all, undo]);
-    void propose(command).then((isDone) => {
-      if (!isDone) setUndos((all) => all.filter((each) => each !== undo));
-    });
+  const move = (id: string, to: Place): void => {
+    const saw = seenIn(cards, id);
+    if (to.column !== saw?.column || to.before !== saw.before) submit({ op: 'move', id, ...to, saw });
   };
-  const undoLast = (): void => {
-    const last = undos.at(-1);
-    setUndos(undos.slice(0, -1));
-    if (last !== undefined) void propose(last);
-  };
-  const { drag, handlers } = useDragging((id, to) => {
-    const from = placeOf(cards, id);
-    if (to.column !== from?.column || to.before !== from.before) change({ op: 'move', id, ...to });
-  });
+  const { drag, handlers } = useDragging(move);
   useShown(drag, open);
 
   return (
     <>
-      <Header kind="board" name={name} rename={mayWrite ? (to) => change({ op: 'name', name: to }) : undefined}>
+      <Header
+        kind="board"
+        name={name}
+        rename={mayWrite ? (to, was) => submit({ op: 'name', name: to, was }) : undefined}
+      >
         {mayWrite && (
-          <button disabled={undos.length === 0} title="Undo your last change" onClick={undoLast}>
+          <button disabled={undo === undefined} title="Undo your last change" onClick={undo}>
             Undo
           </button>
         )}
       </Header>
-      <Problem cards={cards} open={open} failure={failure} change={change} close={() => setOpen(null)} />
       <main className="board" {...handlers}>
         {columns.map((column) => (
-          <ColumnView key={column} {...{ column, cards, drag, open, mayWrite, change, setOpen }} />
+          <ColumnView key={column} {...{ column, cards, drag, open, mayWrite, move, setOpen }} />
         ))}
       </main>
       <UsersPanel />
@@ -67,44 +61,36 @@ function BoardPage(): ReactElement {
   );
 }
 
+/** Returns the function that undoes this page's last change, whether a button, a draft or a notice has sent it. */
+function useUndo(): (() => void) | undefined {
+  const group = useGroup<Board, BoardCommand, null>();
+  const { submit, onPropose } = useSync();
+  const [undos, setUndos] = useState<readonly BoardCommand[]>([]);
+  useEffect(
+    () =>
+      onPropose(({ settled }) => {
+        const sent = group.pending.find((each) => each.settled === settled);
+        const undo = sent === undefined ? null : undoOf(sent.command);
+        if (undo === null) return;
+        setUndos((all) => [...all, undo]);
+        settled.catch(() => setUndos((all) => all.filter((each) => each !== undo)));
+      }),
+    [group, onPropose],
+  );
+  const last = undos.at(-1);
+  if (last === undefined) return undefined;
+  return () => {
+    setUndos(undos.slice(0, -1));
+    submit(last);
+  };
+}
+
 /** Publishes, as presence, which card this user is working on. */
-function useShown(drag: Drag | null, open: OpenCard | null): void {
+function useShown(drag: Drag | null, open: string | null): void {
   const update = usePresence(here, (presence) => presence.update);
-  const to = drag?.id ?? open?.card.id ?? null;
+  const to = drag?.id ?? open;
   const does = drag !== null ? 'moves' : open !== null ? 'edits' : null;
   useEffect(() => update({ does, to }), [update, does, to]);
-}
-
-interface ProblemProps {
-  readonly cards: readonly Card[];
-  readonly open: OpenCard | null;
-  readonly failure: Failure<BoardCommand> | null;
-  readonly change: (command: CardCommand) => void;
-  readonly close: () => void;
-}
-
-/** Why a change was refused. A text that users have written is not lost with its card. */
-function Problem({ cards, open, failure, change, close }: ProblemProps): ReactElement | null {
-  const isGone = open !== null && cards.every(({ id }) => id !== open.card.id);
-  const reason = isGone ? 'Someone else has removed the card you are editing.' : failure?.reason;
-  const text = isGone ? open.text.trim() : failure?.command.op === 'edit' ? failure.command.title : '';
-  if (reason === undefined) return null;
-  return (
-    <p role="alert" className="problem">
-      {reason}{' '}
-      {text !== '' && (
-        <button
-          onClick={() => {
-            close();
-            change({ op: 'add', id: crypto.randomUUID(), title: text, column: columns[0], before: null });
-          }}
-        >
-          Add “{text}” as a card
-        </button>
-      )}{' '}
-      {isGone && <button onClick={close}>Discard</button>}
-    </p>
-  );
 }
 
 interface ColumnProps {
@@ -112,19 +98,16 @@ interface ColumnProps {
   /** Of all columns. */
   readonly cards: readonly Card[];
   readonly drag: Drag | null;
-  readonly open: OpenCard | null;
+  /** The id of the card whose form has the focus. */
+  readonly open: string | null;
   readonly mayWrite: boolean;
-  readonly change: (command: CardCommand) => void;
-  readonly setOpen: (card: OpenCard | null) => void;
+  readonly move: (id: string, to: Place) => void;
+  readonly setOpen: (id: string | null) => void;
 }
 
-function ColumnView({ column, cards, drag, open, mayWrite, change, setOpen }: ColumnProps): ReactElement {
+function ColumnView({ column, cards, drag, open, mayWrite, move, setOpen }: ColumnProps): ReactElement {
   const own = cards.filter((card) => card.column === column);
   const dropBefore = drag?.to?.column === column ? drag.to.before : undefined;
-  const close = (...changes: readonly CardCommand[]): void => {
-    setOpen(null);
-    changes.forEach(change);
-  };
   return (
     <section aria-label={column} data-column={column}>
       <h2>
@@ -134,26 +117,21 @@ function ColumnView({ column, cards, drag, open, mayWrite, change, setOpen }: Co
         {own.map((card) => (
           <Fragment key={card.id}>
             {dropBefore === card.id && <DropMark />}
-            {open?.card.id === card.id ? (
-              <CardForm {...open} type={(text) => setOpen({ ...open, text })} close={close} />
-            ) : (
-              <CardView
-                card={card}
-                drag={drag?.id === card.id ? drag : null}
-                mayWrite={mayWrite}
-                open={() => setOpen({ card, text: card.title })}
-                press={(key) => {
-                  const to = placeBeside(cards, card, key);
-                  if (to !== null) change({ op: 'move', id: card.id, ...to });
-                }}
-              />
-            )}
+            <BoardCard
+              {...{ card, cards, mayWrite, setOpen }}
+              drag={drag?.id === card.id ? drag : null}
+              isOpen={open === card.id}
+              press={(key) => {
+                const to = placeBeside(cards, card, key);
+                if (to !== null) move(card.id, to);
+              }}
+            />
           </Fragment>
         ))}
         {dropBefore === null && <DropMark />}
       </ul>
       {cards.length === 0 && <p className="quiet">{hints[column]}</p>}
-      {mayWrite && <NewCard column={column} isFirst={cards.length === 0 && column === columns[0]} change={change} />}
+      {mayWrite && <NewCard column={column} isFirst={cards.length === 0 && column === columns[0]} />}
     </section>
   );
 }
@@ -163,33 +141,31 @@ function DropMark(): ReactElement {
   return <li className="drop-mark" aria-hidden="true" ref={(mark) => mark?.scrollIntoView({ block: 'nearest' })} />;
 }
 
-interface NewCardProps extends Pick<ColumnProps, 'column' | 'change'> {
+interface NewCardProps {
+  readonly column: Column;
   /** On an empty board, users can write at once. */
   readonly isFirst: boolean;
 }
 
-function NewCard({ column, isFirst, change }: NewCardProps): ReactElement {
-  const [title, setTitle] = useState('');
+function NewCard({ column, isFirst }: NewCardProps): ReactElement {
+  const [draft, title = ''] = useDraft(fields.newCard(column));
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
-    if (title.trim() === '') return;
-    change({ op: 'add', id: crypto.randomUUID(), title: title.trim(), column, before: null });
-    setTitle('');
+    draft.submit();
   };
   return (
-    <form className="new-card" onSubmit={submit}>
+    <form className="new-card" data-reload-safe onSubmit={submit}>
       <input
         aria-label={`New card in ${column}`}
         placeholder="Add a card"
         value={title}
-        maxLength={maxTitle}
         autoComplete="off"
         autoFocus={isFirst}
-        onChange={({ target }) => setTitle(target.value)}
+        onChange={({ target }) => draft.type(target.value)}
       />
       <button aria-label={`Add to ${column}`}>+</button>
     </form>
   );
 }
 
-showPage('board', board, <BoardPage />);
+showPage('board', board, <BoardPage />, syncOptions);

@@ -1,7 +1,9 @@
 /** Tests the state machines of the board and booking applications, including upgrades from earlier versions. */
 import { describe, expect, test } from 'vitest';
 import { second as secondBoard } from '../../demo/board/earlier-machines.ts';
-import { board, type Board, type CardCommand, undoOf } from '../../demo/board/machine.ts';
+import { board, type BoardCommand, seenIn, undoOf } from '../../demo/board/machine.ts';
+import { retry } from '../../demo/board/sync.ts';
+import { type Board, third as thirdBoard } from '../../demo/board/third-machine.ts';
 import { second as secondHall } from '../../demo/booking/earlier-machines.ts';
 import { type BookingCommand, hall } from '../../demo/booking/machine.ts';
 import type { AuthoredContext, MachineDefinition } from '../../src/machine/machine.ts';
@@ -42,7 +44,10 @@ function run<State, Command>(
 describe('the board', () => {
   const one = { op: 'add', id: 'one', title: 'Buy paint', column: 'To do', before: null } as const;
   const two = { ...one, id: 'two', title: 'Repair the net' } as const;
-  const toDone = { op: 'move', id: 'one', column: 'Done', before: null } as const;
+  const saw = { title: 'Buy paint', column: 'To do', before: 'two' } as const;
+  const toDone = { op: 'move', id: 'one', column: 'Done', before: null, saw } as const;
+  const remove = { op: 'remove', id: 'one', saw } as const;
+  const rename = { op: 'name', name: 'The boat', was: '' } as const;
   const edit = { op: 'edit', id: 'one', title: 'Buy red paint', was: 'Buy paint' } as const;
   const begun = run(board, board.initial, ['Ann', one], ['Ann', two]);
   const cardsOf = ({ cards }: Board): string[] => cards.map(({ title, column }) => `${title}: ${column}`);
@@ -72,7 +77,7 @@ describe('the board', () => {
     const groups = await loadedAgain(secondBoard, board, { op: 'add', id: 'one', title: 'Buy paint' });
     const ann = groups.group('A.1');
     await groups.value(ann.upgrade({ timeoutMs: 60_000 }));
-    await groups.value(ann.propose({ op: 'name', name: 'The boat' }));
+    await groups.value(ann.propose(rename));
     await groups.value(ann.propose(edit));
     expect(ann.state).toEqual({
       name: 'The boat',
@@ -80,28 +85,82 @@ describe('the board', () => {
     });
   });
 
-  test("applies the later of two moves of a card, and combines it with an edit of the card's text", () => {
-    const after = run(board, begun, ['Ann', { ...toDone, column: 'Doing' }], ['Ben', toDone], ['Ann', edit]);
-    expect(cardsOf(after)).toEqual(['Repair the net: To do', 'Buy red paint: Done']);
+  test('of version 3 replays its unchecked commands as before, and checks new ones after the upgrade', async () => {
+    const groups = new Groups(thirdBoard as unknown as typeof board, names);
+    const earlier = [one, two, edit, { op: 'remove', id: 'one' }, { op: 'name', name: 'A' }, { op: 'name', name: 'B' }];
+    for (const command of earlier) await groups.value(groups.group('A.1').propose(command as BoardCommand));
+    const stored = { name: 'B', cards: [{ id: 'two', title: 'Repair the net', column: 'To do', by: 'A' }] };
+    for (const name of names) {
+      groups.close(name);
+      groups.code.set(name, board);
+      groups.reopen(name);
+    }
+    const ann = groups.group('A.1');
+    await groups.until(() => ann.state.name === 'B', 'the replay');
+    expect(ann.state).toEqual(stored);
+    expect(await groups.error(ann.propose(rename))).toMatchObject({ code: 'VERSION_NOT_IN_FORCE' });
+    await groups.value(ann.upgrade({ timeoutMs: 60_000 }));
+    expect(await groups.error(ann.propose(rename))).toMatchObject({ code: 'REJECTED' });
+    expect(ann.state).toEqual(stored);
   });
 
-  test('rejects an edit of a removed or concurrently edited card, and accepts removing a card twice', () => {
-    const gone = run(board, begun, ['Ben', { op: 'remove', id: 'one' }]);
+  test("combines a move of a card with an edit of the card's text, in either order", () => {
+    const expected = ['Repair the net: To do', 'Buy red paint: Done'];
+    expect(cardsOf(run(board, begun, ['Ben', toDone], ['Ann', edit]))).toEqual(expected);
+    expect(cardsOf(run(board, begun, ['Ann', edit], ['Ben', toDone]))).toEqual(expected);
+  });
+
+  test('rejects an edit of a removed card, and accepts removing a card twice', () => {
+    const gone = run(board, begun, ['Ben', remove]);
     expect(() => run(board, gone, ['Ann', edit])).toThrow('Someone else has removed this card.');
-    expect(run(board, gone, ['Ann', { op: 'remove', id: 'one' }])).toEqual(gone);
-    const changed = run(board, begun, ['Ben', { ...edit, title: 'Buy oil' }]);
-    expect(() => run(board, changed, ['Ann', edit])).toThrow('It now says “Buy oil”.');
+    expect(run(board, gone, ['Ann', remove])).toEqual(gone);
   });
 
-  const changes: readonly CardCommand[] = [toDone, edit, { op: 'remove', id: 'one' }, { ...one, id: 'three' }];
-  test.each(changes)('can undo $op, unless another user has changed the card since', (command) => {
-    const undo = undoOf(begun, command);
+  const oil = { ...edit, title: 'Buy oil' } as const;
+  const toDoing = { ...toDone, column: 'Doing' } as const;
+  const net = 'Repair the net: To do';
+  test.each<[first: BoardCommand, late: BoardCommand, reason: string, retried: readonly string[]]>([
+    [oil, edit, 'It now says “Buy oil”.', ['', 'Buy oil: To do', net, 'Buy red paint: To do']],
+    [remove, edit, 'has removed this card.', ['', net, 'Buy red paint: To do']],
+    [oil, remove, 'It now says “Buy oil”.', ['', net]],
+    [toDoing, remove, 'has moved this card to “Doing”.', ['', net]],
+    [toDoing, toDone, 'has moved this card to “Doing”.', ['', net, 'Buy paint: Done']],
+    [{ ...rename, name: 'Ours' }, rename, 'has named the board “Ours”.', ['The boat', 'Buy paint: To do', net]],
+  ])('rejects a command that missed a change, until its user retries it (%#)', (first, late, reason, retried) => {
+    const changed = run(board, begun, ['Ben', first]);
+    expect(() => run(board, changed, ['Ann', late])).toThrow(reason);
+    const fitted = retry({ command: late, text: '' }, changed);
+    if (fitted === null) throw new Error('the board lacks the change');
+    const after = run(board, changed, ['Ann', fitted]);
+    expect([after.name, ...cardsOf(after)]).toEqual(retried);
+    expect(retry({ command: fitted, text: '' }, after)).toBeNull();
+  });
+
+  test('rejects a command of version 3 that does not say what its user saw', () => {
+    for (const command of [
+      { ...remove, saw: null },
+      { ...toDone, saw: null },
+      { ...rename, was: null },
+    ]) {
+      expect(() => run(board, begun, ['Ann', command])).toThrow('Check that you still want it.');
+    }
+  });
+
+  const changes = [toDone, edit, remove, { ...one, id: 'three' }, rename] as const;
+  test.each(changes)('can undo $op, unless another user has changed the same thing since', (command) => {
+    const undo = undoOf(command);
     if (undo === null) throw new Error('there is something to take back');
     const after = run(board, begun, ['Ann', command]);
     expect(run(board, after, ['Ann', undo])).toEqual(begun);
-    const { id } = command;
-    const touched = (): Board => run(board, after, ['Ben', { op: 'move', id, column: 'Doing', before: null }]);
-    expect(() => run(board, touched(), ['Ann', undo])).toThrow(/^Someone else has (changed this card since|removed)/);
+    const touch: BoardCommand =
+      command.op === 'name'
+        ? { op: 'name', name: 'Ours', was: command.name }
+        : command.op === 'remove'
+          ? one
+          : { ...toDoing, id: command.id, saw: seenIn(after.cards, command.id) };
+    const touched = run(board, after, ['Ben', touch]);
+    expect(() => run(board, touched, ['Ann', undo])).toThrow(/^(Someone else has|This card is already)/);
+    expect(retry({ command: undo, text: '' }, touched)).toEqual(undo);
   });
 });
 
