@@ -2,17 +2,16 @@
 import type { RaftError } from 'flotilla';
 import { type ReactElement, type ReactNode, type SyntheticEvent, useRef, useState } from 'react';
 import type { DemoGroup } from './class-presence.ts';
-import { examples, parseCommand } from './machine.ts';
+import { type Command, examples, parseCommand } from './machine.ts';
 import { sentenceFor } from './sentences.ts';
 
 type Outcome =
-  | { readonly kind: 'pending' | 'committed'; readonly text: string }
-  | { readonly kind: 'failed'; readonly text: string };
+  | { readonly kind: 'pending'; readonly text: string; readonly through: DemoGroup }
+  | { readonly kind: 'committed' | 'failed'; readonly text: string };
 
-function ending(error: unknown): string {
-  const isOpen = (error as Partial<RaftError>).outcome === 'unknown';
-  return isOpen ? 'No response yet. The command may still be committed.' : `The command failed. ${sentenceFor(error)}`;
-}
+const unknown: Outcome = { kind: 'failed', text: 'The outcome is unknown. See whether the log has the command.' };
+
+const isUnknown = (error: unknown): boolean => (error as Partial<RaftError>).outcome === 'unknown';
 
 interface CommandLineProps {
   /** Null while there is no member to propose through. */
@@ -24,34 +23,41 @@ interface CommandLineProps {
 export function CommandLine({ group, children }: CommandLineProps): ReactElement {
   const isStopped = group === null;
   const [text, setText] = useState('');
-  const [outcome, setOutcome] = useState<Outcome | null>(null);
+  const [last, setOutcome] = useState<Outcome | null>(null);
+  // A member whose frame was closed never answers.
+  const outcome = last?.kind === 'pending' && last.through !== group ? unknown : last;
   const newest = useRef(0);
   const input = useRef<HTMLInputElement>(null);
 
   const propose = async (line: string): Promise<void> => {
     if (group === null) return;
-    const command = parseCommand(line);
-    if (command === null) {
-      setOutcome({ kind: 'failed', text: `Unknown command. Try one of: ${examples.join(', ')}` });
-      return;
-    }
     const number = ++newest.current;
     const show = (shown: Outcome): void => {
       if (number === newest.current) setOutcome(shown);
     };
+    let command: Command;
+    try {
+      command = parseCommand(line);
+    } catch (error) {
+      show({ kind: 'failed', text: sentenceFor(error) });
+      return;
+    }
     setText('');
-    show({ kind: 'pending', text: `Proposed: ${line}` });
+    show({ kind: 'pending', text: `Proposed: ${line}`, through: group });
     const start = performance.now();
-    const committed = (result: string): void => {
-      show({ kind: 'committed', text: `Committed in ${Math.round(performance.now() - start)} ms: ${result}` });
-    };
-    const failed = (error: unknown): void => {
-      show({ kind: 'failed', text: ending(error) });
-    };
     const proposed = group.propose(command);
-    await proposed.then(committed, failed);
-    // A command without an answer in time may still take effect, and then the page says so.
-    await proposed.settled.then(committed, failed);
+    try {
+      const result = await proposed.catch((error: unknown) => {
+        if (!isUnknown(error)) throw error;
+        show({ kind: 'pending', text: 'No response yet. The command may still be committed.', through: group });
+        return proposed.settled;
+      });
+      show({ kind: 'committed', text: `Committed in ${Math.round(performance.now() - start)} ms: ${result}` });
+    } catch (error) {
+      show(isUnknown(error) ? unknown : { kind: 'failed', text: `The command failed. ${sentenceFor(error)}` });
+      // It had no effect, so the user can correct it or propose it again.
+      if (!isUnknown(error) && number === newest.current) setText((typed) => typed || line);
+    }
   };
 
   const submit = (event: SyntheticEvent): void => {

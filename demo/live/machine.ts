@@ -11,12 +11,16 @@ export type Command =
 
 export type Table = Readonly<Record<string, Value>>;
 
-const key = z.string().min(1).max(50);
+const maxKeyLength = 50;
+const maxTextLength = 200;
+
+const key = z.string().min(1).max(maxKeyLength);
+const text = z.string().max(maxTextLength);
 const number = z.number().finite();
 
 /** Commands come from other pages, which may send anything. The machine rejects invalid ones, in every tab alike. */
 const command: z.ZodType<Command> = z.discriminatedUnion('op', [
-  z.object({ op: z.literal('set'), key, value: z.union([z.string().max(200), number]) }),
+  z.object({ op: z.literal('set'), key, value: z.union([text, number]) }),
   z.object({ op: z.literal('add'), key, amount: number }),
   z.object({ op: z.literal('delete'), key }),
 ]);
@@ -54,23 +58,37 @@ export const table: MachineDefinition<Table, Command, string> = defineMachine({
 
 export const examples = ['set color teal', 'add boats 1', 'delete color'] as const;
 
-/** Parses a typed command; null if it is invalid. */
-export function parseCommand(text: string): Command | null {
-  const [op, key, ...rest] = text.trim().split(/\s+/);
-  const value = rest.join(' ');
-  if (key === undefined) return null;
+/** Returns a number only if it prints as it was typed, so that `01234`, `1.10` and a long id stay text. */
+function parseValue(typed: string): Value {
+  const value = Number(typed);
+  if (Number.isFinite(value) && String(value) === typed) return value;
+  if (!text.safeParse(typed).success) throw new Error(`A value can have at most ${maxTextLength} characters.`);
+  return typed;
+}
+
+function parseAmount(typed: string): number {
+  if (!/^[+-]?(?:\d+|\d*\.\d+)$/.test(typed)) throw new Error('The amount must be a number, such as 2 or -0.5.');
+  const amount = Number(typed);
+  if (Math.abs(amount) > Number.MAX_SAFE_INTEGER) throw new Error('The amount is too large to add exactly.');
+  return amount;
+}
+
+/**
+ * Parses a typed command.
+ * @throws Error that tells the user what to correct
+ */
+export function parseCommand(line: string): Command {
+  const [, op, name = '', rest = ''] = /^(\S+)\s+(\S+)\s*(.*)$/s.exec(line.trim()) ?? [];
+  const isKnown = op === 'add' || (op === 'set' && rest !== '') || (op === 'delete' && rest === '');
+  if (!isKnown) throw new Error(`Unknown command. Try one of: ${examples.join(', ')}`);
+  if (!key.safeParse(name).success) throw new Error(`A key can have at most ${maxKeyLength} characters.`);
   switch (op) {
     case 'set':
-      if (value === '') return null;
-      return { op, key, value: Number.isFinite(Number(value)) ? Number(value) : value };
-    case 'add': {
-      const amount = value === '' ? 1 : Number(value);
-      return Number.isFinite(amount) ? { op, key, amount } : null;
-    }
+      return { op, key: name, value: parseValue(rest) };
+    case 'add':
+      return { op, key: name, amount: rest === '' ? 1 : parseAmount(rest) };
     case 'delete':
-      return value === '' ? { op, key } : null;
-    default:
-      return null;
+      return { op, key: name };
   }
 }
 

@@ -24,7 +24,8 @@ const sentences: Partial<Record<RaftErrorCode, string>> = {
   STORAGE_FAILED: noStorage,
   STORAGE_IN_USE: 'The class is open in too many tabs. Close some, then reload this one.',
   STORAGE_LOST: 'Another tab has taken over from this one. Reload the page to take part here too.',
-  TIMEOUT: 'No response. There may be no leader right now.',
+  // In the past tense, because it stays on the screen after the next election.
+  TIMEOUT: 'No leader answered in time. Try again.',
   UPGRADE_REQUIRED: otherVersion,
   WRONG_MACHINE: otherVersion,
 };
