@@ -13,7 +13,7 @@ export interface EntryRecord {
   readonly index: Index;
   readonly term: Term;
   readonly kind: EntryKind;
-  /** The voters of a configuration, the label of a fence or a seal, or the command as text if that was available. */
+  /** The voters of a configuration, the label of an upgrade or a seal, or the command as text if that is known. */
   readonly text?: string;
 }
 

@@ -1,17 +1,18 @@
-/** Labels the entries that seal a group, which would otherwise look like commands without content. */
+/** Labels the entries that upgrade or seal a group, which would otherwise look like commands without content. */
 import type { Entry } from '../../src/core/types.ts';
 import { decodeHeader, decodePayload } from '../../src/machine/log-command.ts';
 import { isFence } from '../../src/machine/seal-entries.ts';
 import { decodeTerms } from '../../src/machine/seal.ts';
 
-/** Returns a text such as `fence` or `seal: version 1, Europe/Berlin, de-DE`; undefined for any other entry. */
+/** Returns a text such as `version 1`, `fence` or `seal: version 1, UTC, de-DE`; undefined for any other entry. */
 export function sealText({ kind, data }: Entry): string | undefined {
   if (kind !== 'command') return undefined;
   try {
     const { session, payloadAt } = decodeHeader(data);
     const payload = decodePayload(data, payloadAt);
     if (isFence(session, payload)) return 'fence';
-    if (payload.kind !== 'upgrade' || payload.terms === undefined) return undefined;
+    if (payload.kind !== 'upgrade') return undefined;
+    if (payload.terms === undefined) return `version ${payload.version}`;
     const { timeZone, locale } = decodeTerms(payload.terms);
     return `seal: version ${payload.version}, ${timeZone}, ${locale}`;
   } catch {

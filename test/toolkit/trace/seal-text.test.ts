@@ -13,5 +13,5 @@ test('a trace labels the fence and the seal of a new group, and no other command
   });
   await tabs.outcome(group.propose('a'));
   const { timeZone, locale } = hostRegion();
-  expect(texts).toEqual([undefined, 'fence', `seal: version 1, ${timeZone}, ${locale}`, undefined]);
+  expect(texts).toEqual(['version 1', 'fence', `seal: version 1, ${timeZone}, ${locale}`, undefined]);
 });
