@@ -79,3 +79,31 @@ test('the checker explains an unreadable file and an unchecked trace, ends a les
   await expect(page.getByRole('status').filter({ hasText: 'Nothing was checked' })).toBeVisible();
   await expect(lesson).toBeHidden();
 });
+
+test('a trace can be pasted, and the keyboard opens its notes @long', async ({ browserContext, demo }) => {
+  await browserContext.grantPermissions(['clipboard-read', 'clipboard-write']);
+  const page = await browserContext.newPage();
+  await page.goto(`${demo}lab/#check`);
+  await page.getByLabel('Paste a trace').fill('no trace');
+  await expect(page.getByRole('alert')).toContainText('This is not a valid trace');
+
+  const trace = JSON.stringify({
+    process: 'a',
+    event: 'commits',
+    clock: { a: 1 },
+    term: 1,
+    commit: 3,
+    log: [],
+    first: 1,
+  });
+  await page.evaluate((text) => navigator.clipboard.writeText(text), trace);
+  await page.getByText('Your trace', { exact: true }).click();
+  await page.keyboard.press('ControlOrMeta+V');
+  await expect(page.getByRole('dialog', { name: title })).toBeHidden();
+  const summary = page.getByText('notes on broken rules');
+  const note = page.getByText('a commits index 3, but its log is empty');
+  await summary.press('Enter');
+  await expect(note).toBeVisible();
+  await summary.press('Space');
+  await expect(note).toBeHidden();
+});

@@ -155,5 +155,5 @@ function Share({
     if (isTaught && frame.history.past.length === 0) return location.hash;
     return (await addressOf(frame, selection)) ?? linkTo(player.recording, frame.time);
   };
-  return <CopyLink label="Copy a link" address={address} />;
+  return <CopyLink player={player} label="Copy a link" address={address} />;
 }

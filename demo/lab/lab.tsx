@@ -30,6 +30,7 @@ import { PartitionMenu } from './partition-menu.tsx';
 import type { Player } from './player.ts';
 import { openFirst, thePlayer } from './opening.ts';
 import { usePresenting } from './presenting.ts';
+import { onceRunChanges } from './run-link.ts';
 import { press, useShortcuts } from './shortcuts.ts';
 import { SpaceTimeView } from './space-time-view.tsx';
 import { Stage } from './stage.tsx';
@@ -138,6 +139,7 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
       if (asked !== null) setLesson(asked);
     });
   }, [player]);
+  useEffect(() => (problem === null ? undefined : onceRunChanges(player, () => setProblem(null))), [player, problem]);
 
   // A short recording fills the diagram.
   const recordedMs = useFrame(player, ({ recorded }) => (recorded === null ? null : player.recording.end));

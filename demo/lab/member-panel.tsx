@@ -206,13 +206,13 @@ function CutOff({ player, id }: MemberProps): ReactElement {
 const Client = memo(function Client({ player, id }: { readonly player: Player; readonly id: NodeId }): ReactElement {
   const written = useFrame(player, ({ run }) => run.actions.filter(([, { kind }]) => kind === 'write').length);
   const canRead = useContext(ControlsContext).has('rest');
-  const [typed, setTyped] = useState<number | null>(null);
+  const [typed, setTyped] = useState<string | null>(null);
   // Each write has a value of its own, whichever member takes it.
-  const value = typed ?? written + 1;
+  const value = typed ?? String(written + 1);
   const write = (event: SyntheticEvent): void => {
     event.preventDefault();
     setTyped(null);
-    void player.act({ kind: 'write', member: id, key: 'x', value: String(value) });
+    void player.act({ kind: 'write', member: id, key: 'x', value });
   };
   return (
     <form className="client" onSubmit={write}>
@@ -220,9 +220,13 @@ const Client = memo(function Client({ player, id }: { readonly player: Player; r
         x ={' '}
         <input
           type="number"
+          step="any"
+          required
           value={value}
-          onChange={(event) => {
-            setTyped(Number(event.target.value));
+          onChange={({ target }) => {
+            // The limit of a write in a saved run.
+            target.setCustomValidity(target.value.length > 40 ? 'Use at most 40 characters.' : '');
+            setTyped(target.value);
           }}
         />
       </label>

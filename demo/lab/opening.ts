@@ -7,6 +7,7 @@ import { tasks } from '../tasks/all.ts';
 import type { Task } from '../tasks/task.ts';
 import { readAddress, unpackRun } from './address.ts';
 import { Player } from './player.ts';
+import { expireRunLink } from './run-link.ts';
 import { startWorker } from './start-worker.ts';
 import { fileInLink } from './trace-link.ts';
 
@@ -35,7 +36,7 @@ export function thePlayer(): Player {
 }
 
 export function openFirst(player: Player): Promise<Opening> {
-  opening ??= open(player);
+  opening ??= open(player).finally(() => expireRunLink(player));
   return opening;
 }
 

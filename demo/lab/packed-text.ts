@@ -14,14 +14,21 @@ export async function pack(text: string): Promise<string> {
     .replaceAll('=', '');
 }
 
+async function decompress(packed: string): Promise<Blob> {
+  const bytes = Uint8Array.from(atob(packed.replaceAll('-', '+').replaceAll('_', '/')), (one) => one.charCodeAt(0));
+  return await through(new DecompressionStream('deflate-raw'), bytes).blob();
+}
+
 /**
  * @param maxBytes what is longer was not packed by this page
  * @throws Error for what `pack` has not made, or what has lost its end
  */
 export async function unpack(packed: string, maxBytes: number): Promise<string> {
   if (packed.length > maxLength) throw new Error('the link is too long');
-  const bytes = Uint8Array.from(atob(packed.replaceAll('-', '+').replaceAll('_', '/')), (one) => one.charCodeAt(0));
-  const unpacked = await through(new DecompressionStream('deflate-raw'), bytes).blob();
+  const unpacked = await decompress(packed).catch((cause: unknown) => {
+    // The browser's own message misleads: Chromium's is "Failed to fetch".
+    throw new Error('it is truncated or damaged. Copy the whole link, or ask for it again.', { cause });
+  });
   if (unpacked.size > maxBytes) throw new Error('the decompressed content is too long');
   return unpacked.text();
 }

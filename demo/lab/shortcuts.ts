@@ -181,7 +181,7 @@ function isTaken(event: KeyboardEvent): boolean {
     return true;
   return (
     (event.key === ' ' || event.key === 'Enter') &&
-    event.target.closest('button, a, [role="button"], [role="radio"]') !== null
+    event.target.closest('button, a, summary, [role="button"], [role="radio"]') !== null
   );
 }
 

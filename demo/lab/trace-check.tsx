@@ -4,7 +4,7 @@ import { Button, Dialog, Heading, Modal } from 'react-aria-components';
 import { maxTraceMegabytes } from '../../toolkit/trace/formats/trace-files.ts';
 import { openFirst } from './opening.ts';
 import type { Player } from './player.ts';
-import { TraceFile } from './trace-file.tsx';
+import { pastedFile, TraceFile } from './trace-file.tsx';
 import './trace-check.css';
 
 const address = '#check';
@@ -107,6 +107,15 @@ export function TraceCheck({ player, input, onOpen, onProblem }: TraceCheckProps
               <Button className="primary" onPress={() => input.current?.click()}>
                 Choose files
               </Button>
+              {/* A phone pastes only into a field, and its keyboard may insert the text without a paste event. */}
+              <textarea
+                className="trace-paste"
+                aria-label="Paste a trace"
+                placeholder="Or paste a trace here"
+                rows={1}
+                value=""
+                onChange={({ target: { value } }) => void open(() => [pastedFile(value)])}
+              />
             </section>
             <section>
               <h3>A sample with a real bug</h3>

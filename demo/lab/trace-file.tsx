@@ -17,7 +17,9 @@ interface TraceFileProps {
   readonly onFiles: (files: readonly File[]) => void;
 }
 
-/** Reports the files that are chosen, or dropped anywhere on the page. */
+export const pastedFile = (text: string): File => new File([text], 'Pasted trace');
+
+/** Reports the files that are chosen, and what is dropped or pasted anywhere on the page. */
 export function TraceFile({ input, onFiles }: TraceFileProps): ReactElement {
   useEffect(() => {
     const drop = (event: DragEvent): void => {
@@ -25,9 +27,22 @@ export function TraceFile({ input, onFiles }: TraceFileProps): ReactElement {
       event.preventDefault();
       if (event.type === 'drop') onFiles([...event.dataTransfer.files]);
     };
+    const paste = (event: ClipboardEvent): void => {
+      const { target, clipboardData } = event;
+      const isForField = target instanceof Element && target.matches(':read-write:not(.trace-paste)');
+      if (isForField || clipboardData === null) return;
+      event.preventDefault();
+      // A file manager also offers the names of copied files as text.
+      const { files } = clipboardData;
+      const text = clipboardData.getData('text/plain');
+      if (files.length > 0) onFiles([...files]);
+      else if (text !== '') onFiles([pastedFile(text)]);
+    };
+    addEventListener('paste', paste);
     addEventListener('dragover', drop);
     addEventListener('drop', drop);
     return () => {
+      removeEventListener('paste', paste);
       removeEventListener('dragover', drop);
       removeEventListener('drop', drop);
     };
@@ -79,7 +94,7 @@ export function BrokenRule({ player }: { readonly player: Player }): ReactElemen
         >
           Jump to the violation
         </Button>
-        <CopyLink key={`${at} ${message}`} label="Copy a link to submit" address={() => linkTo(recording, at)} />
+        <CopyLink player={player} label="Copy a link to submit" address={() => linkTo(recording, at)} />
       </div>
     </div>
   );

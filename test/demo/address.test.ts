@@ -25,6 +25,13 @@ it('a run round-trips through packRun and unpackRun', async () => {
   expect(await unpackRun(await packRun(run))).toEqual(run);
 });
 
+it('a link that is cut anywhere says so', async () => {
+  const packed = await packRun({ setup: { ...defaultClusterSetup, seed: 9 }, actions: [[1200, { kind: 'add' }]] });
+  for (let length = 0; length < packed.length; length++) {
+    await expect(unpackRun(packed.slice(0, length))).rejects.toThrow('truncated or damaged');
+  }
+});
+
 it.each([
   null,
   { kind: 'member', id: 'n2' as NodeId },
