@@ -101,7 +101,7 @@ test('a trace can be pasted, and the keyboard opens its notes @long', async ({ b
   await page.keyboard.press('ControlOrMeta+V');
   await expect(page.getByRole('dialog', { name: title })).toBeHidden();
   const summary = page.getByText('notes on broken rules');
-  const note = page.getByText('a commits index 3, but its log is empty');
+  const note = page.locator('details').getByText('a commits index 3, but its log is empty');
   await summary.press('Enter');
   await expect(note).toBeVisible();
   await summary.press('Space');
