@@ -134,9 +134,10 @@ const examples: readonly Example[] = [
     machine: 'flotilla booking 1',
     commands: (number) => [
       { op: 'book', seat: `${'ADE'[number % 3] ?? ''}${(number % 8) + 1}`, name: 'Eve' },
-      { op: 'name', name: 'x' },
+      { op: 'free', seat: 'A1', name: 'Eve', was: { name: 'Eve', id: null, number: 0 } },
+      { op: 'name', name: 'x', was: '' },
       { op: 'sale', isOpen: false },
-      { op: 'plan', rows: 5, seatsInRow: 8 },
+      { op: 'resize', side: 'rows', count: 5, was: 5 },
     ],
     nasty: nasty.map((name, i) => ({ op: 'book', seat: `B${i + 1}`, name })),
     ready: together,

@@ -1,15 +1,17 @@
 /** A booking sheet. It shows a seat as yours only after the group has sold it to you. */
+import { trackSync } from 'flotilla';
 import { usePending, useUsers, usePresence, useGroup, useReplicated } from 'flotilla/react';
-import { type ReactElement, useState } from 'react';
-import { useCommands } from '../shared/commands.ts';
+import { type MouseEvent, type ReactElement, useState } from 'react';
+import type { SaveText } from '../shared/editable-text.tsx';
 import { Header } from '../shared/header.tsx';
 import { here, type Here, Initial } from '../shared/online-users.tsx';
 import { showPage } from '../shared/page.tsx';
 import { UsersPanel } from '../shared/users-panel.tsx';
 import { ShareLink } from '../shared/share-link.tsx';
 import { UntrustedValue } from '../shared/untrusted-value.tsx';
-import { isGuest, type Sold } from './earlier-machines.ts';
-import { type BookingCommand, type Hall, hall, mayFree, most, type Plan, rowsOf } from './machine.ts';
+import { isGuest, mayFree, most, type Plan, rowsOf } from './earlier-machines.ts';
+import { type Booking, type BookingCommand, type Hall, hall, isSameBooking, sideNames } from './machine.ts';
+import { describe, statusOf, type Step } from './texts.ts';
 import './booking.css';
 
 /** A booking made offline expires after an hour, because the user may not want the seat any more. */
@@ -17,35 +19,43 @@ const bookingExpiresInMs = 60 * 60 * 1000;
 
 function BookingPage(): ReactElement {
   const group = useGroup<Hall, BookingCommand, null, Here>();
-  const { name: title, isOpen, rows, seatsInRow, sold } = useReplicated<Hall>();
+  const { submit } = trackSync(group);
+  const state = useReplicated<Hall>();
+  const { rows, seatsInRow, sold } = state;
+  // An owner's controls show her pending changes, so that her next change builds on them.
+  const intended = useReplicated((all: Hall) => all, { optimistic: true });
   const { me } = useUsers();
   const name = usePresence(here, ({ self }) => self?.name ?? '');
   const user = { id: me?.id ?? null, role: me?.role ?? '', name };
-  const { propose, failure } = useCommands<BookingCommand>();
-  const [done, setDone] = useState('');
-  /** A seat that is taken, and that users have touched. */
-  const [chosen, setChosen] = useState('');
+  const [step, setStep] = useState<Step | null>(null);
+  /** The booking that the user has touched. It is offered for cancellation only while it stands. */
+  const [touched, setTouched] = useState<{ readonly seat: string; readonly was: Booking } | null>(null);
+  const chosen = touched !== null && isSameBooking(sold[touched.seat], touched.was) ? touched : null;
 
-  const ask = async (command: BookingCommand, whenDone = ''): Promise<void> => {
-    setDone('');
-    setChosen('');
-    if (await propose(command, { expiresInMs: bookingExpiresInMs })) setDone(whenDone);
-  };
-  /** With the name of this moment, which users may just have typed. */
-  const askSeat = (op: 'book' | 'free', seat: string): void =>
-    void ask(
-      { op, seat, name: group.presence.self?.name ?? '' },
-      op === 'book' ? `Seat ${seat} is yours.` : `Seat ${seat} is free again.`,
+  const askSeat = (seat: string, was?: Booking): void => {
+    // The name of this moment, which the user may just have typed.
+    const asker = { seat, name: group.presence.self?.name ?? '' };
+    const { proposed } =
+      was === undefined
+        ? submit({ op: 'book', ...asker }, { expiresInMs: bookingExpiresInMs })
+        : submit({ op: 'free', ...asker, was });
+    setTouched(null);
+    setStep(null);
+    proposed?.then(
+      () => setStep({ op: was === undefined ? 'book' : 'free', seat }),
+      // The sync status lists the refusal.
+      () => undefined,
     );
+  };
+  const rename: SaveText = (to, was) => submit({ op: 'name', name: to, was });
   const isOwner = user.role === 'owner';
   const own = Object.keys(sold)
     .filter((seat) => isGuest(sold[seat], user))
     .toSorted();
-  const guest = sold[chosen];
 
   return (
     <>
-      <Header kind="booking" name={title} rename={isOwner ? (to) => void ask({ op: 'name', name: to }) : undefined}>
+      <Header kind="booking" name={intended.name} rename={isOwner ? rename : undefined}>
         {me !== null && (
           <ShareLink label="On my phone" title="Your seats on your phone" link={() => group.users.linkDevice()}>
             Open this link on your phone to manage the same seats there. Do not share it. It works once and expires in
@@ -53,43 +63,52 @@ function BookingPage(): ReactElement {
           </ShareLink>
         )}
       </Header>
-      <main>
+      <main onClickCapture={ignoreRepeatedClick}>
         <p role="status" className="word">
-          {failure?.reason ?? (isOpen ? done || 'Tap a free seat to book it.' : 'The sale is closed.')}
+          {chosen === null ? (
+            statusOf(state, { own, step, mayBook: user.role !== 'reader' })
+          ) : (
+            <>
+              <span>
+                Seat {chosen.seat}: <bdi>{own.includes(chosen.seat) ? 'yours' : chosen.was.name}</bdi>
+              </span>
+              {mayFree(chosen.was, user) && (
+                <button onClick={() => askSeat(chosen.seat, chosen.was)}>
+                  {own.includes(chosen.seat) ? 'Cancel booking' : 'Release seat'}
+                </button>
+              )}
+            </>
+          )}
         </p>
         <Seats
-          rows={rowsOf({ rows, seatsInRow })}
+          rows={rowsOf(state)}
           sold={sold}
           own={own}
           press={(seat) => {
-            if (sold[seat] === undefined) askSeat('book', seat);
-            else setChosen(seat);
+            const was = sold[seat];
+            if (was === undefined) askSeat(seat);
+            else setTouched({ seat, was });
           }}
         />
-        {guest !== undefined && (
-          <p className="word">
-            Seat {chosen}: <bdi>{own.includes(chosen) ? 'yours' : guest.name}</bdi>{' '}
-            {mayFree(guest, user) && (
-              <button onClick={() => askSeat('free', chosen)}>
-                {own.includes(chosen) ? 'Cancel booking' : 'Release seat'}
-              </button>
-            )}
-          </p>
-        )}
         <p className="quiet">
           {Object.keys(sold).length} of {rows * seatsInRow} seats are sold.{' '}
           {own.length > 0 && `Yours: ${own.join(', ')}.`}
         </p>
-        {isOwner && <Sale isOpen={isOpen} plan={{ rows, seatsInRow }} ask={(command) => void ask(command)} />}
+        {isOwner && <Sale hall={intended} ask={submit} />}
       </main>
       <UsersPanel />
     </>
   );
 }
 
+/** Makes a double click one action. Its second click would hit whatever the first has put under the pointer. */
+function ignoreRepeatedClick(event: MouseEvent): void {
+  if (event.detail > 1) event.stopPropagation();
+}
+
 interface SeatsProps {
   readonly rows: readonly (readonly string[])[];
-  readonly sold: Sold;
+  readonly sold: Hall['sold'];
   readonly own: readonly string[];
   readonly press: (seat: string) => void;
 }
@@ -123,47 +142,34 @@ function Seats({ rows, sold, own, press }: SeatsProps): ReactElement {
 }
 
 interface SaleProps {
-  readonly isOpen: boolean;
-  readonly plan: Plan;
-  readonly ask: (command: BookingCommand) => void;
+  readonly hall: Hall;
+  readonly ask: (command: BookingCommand) => unknown;
 }
 
+const sides: readonly (keyof Plan)[] = ['rows', 'seatsInRow'];
+
 /** What only owners may do. */
-function Sale({ isOpen, plan, ask }: SaleProps): ReactElement {
+function Sale({ hall, ask }: SaleProps): ReactElement {
   return (
     <section className="sale" aria-label="Sale">
-      <button onClick={() => ask({ op: 'sale', isOpen: !isOpen })}>
-        {isOpen ? 'Close the sale' : 'Open the sale'}
+      <button onClick={() => ask({ op: 'sale', isOpen: !hall.isOpen })}>
+        {hall.isOpen ? 'Close the sale' : 'Open the sale'}
       </button>
-      <Count label="Rows" most={most.rows} value={plan.rows} choose={(rows) => ask({ op: 'plan', ...plan, rows })} />
-      <Count
-        label="Seats per row"
-        most={most.seatsInRow}
-        value={plan.seatsInRow}
-        choose={(seatsInRow) => ask({ op: 'plan', ...plan, seatsInRow })}
-      />
+      {sides.map((side) => (
+        <label key={side}>
+          {sideNames[side]}{' '}
+          <select
+            value={hall[side]}
+            onChange={({ target }) => ask({ op: 'resize', side, count: Number(target.value), was: hall[side] })}
+          >
+            {Array.from({ length: most[side] }, (_, i) => (
+              <option key={i}>{i + 1}</option>
+            ))}
+          </select>
+        </label>
+      ))}
     </section>
   );
 }
 
-interface CountProps {
-  readonly label: string;
-  readonly most: number;
-  readonly value: number;
-  readonly choose: (value: number) => void;
-}
-
-function Count({ label, most, value, choose }: CountProps): ReactElement {
-  return (
-    <label>
-      {label}{' '}
-      <select value={value} onChange={({ target }) => choose(Number(target.value))}>
-        {Array.from({ length: most }, (_, i) => (
-          <option key={i}>{i + 1}</option>
-        ))}
-      </select>
-    </label>
-  );
-}
-
-showPage('booking', hall, <BookingPage />);
+showPage('booking', hall, <BookingPage />, { describe });

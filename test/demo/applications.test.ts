@@ -4,8 +4,9 @@ import { second as secondBoard } from '../../demo/board/earlier-machines.ts';
 import { board, type BoardCommand, seenIn, undoOf } from '../../demo/board/machine.ts';
 import { retry } from '../../demo/board/sync.ts';
 import { type Board, third as thirdBoard } from '../../demo/board/third-machine.ts';
-import { second as secondHall } from '../../demo/booking/earlier-machines.ts';
-import { type BookingCommand, hall } from '../../demo/booking/machine.ts';
+import { second as secondHall, third as thirdHall } from '../../demo/booking/earlier-machines.ts';
+import { type Booking, type BookingCommand, hall } from '../../demo/booking/machine.ts';
+import { statusOf } from '../../demo/booking/texts.ts';
 import type { AuthoredContext, MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine, type PeopleMachine } from '../../src/machine/reducer.ts';
 import type { PersonId } from '../../src/ids.ts';
@@ -166,7 +167,12 @@ describe('the board', () => {
 
 describe('the booking sheet', () => {
   const book = (seat: string, name: string): BookingCommand => ({ op: 'book', seat, name });
-  const free = (seat: string, name: string): BookingCommand => ({ op: 'free', seat, name });
+  const free = (seat: string, name: string, was: Booking | undefined): BookingCommand => {
+    if (was === undefined) throw new Error(`${seat} is not booked`);
+    return { op: 'free', seat, name, was };
+  };
+  const setRows = (count: number, was: number): BookingCommand => ({ op: 'resize', side: 'rows', count, was });
+  const setSeats = (count: number, was: number): BookingCommand => ({ op: 'resize', side: 'seatsInRow', count, was });
 
   test('upgraded from version 1 lets old seats be freed by name, and new seats only by their user', async () => {
     const first = defineMachine({
@@ -186,12 +192,19 @@ describe('the booking sheet', () => {
     for (const { me } of [ben, cleo]) if (me !== null) await groups.value(ann.users.setRole(me.id, 'editor'));
 
     await groups.value(ben.propose(book('A2', 'Ben'), { timeoutMs: 60_000 }));
-    const refused: readonly BookingCommand[] = [free('A2', 'Ben'), free('A1', 'Cleo'), { op: 'sale', isOpen: false }];
+    const { A1, A2 } = ben.state.sold;
+    const refused: readonly BookingCommand[] = [
+      free('A2', 'Ben', A2),
+      free('A1', 'Cleo', A1),
+      { op: 'sale', isOpen: false },
+    ];
     for (const command of refused) {
       expect(await groups.error(cleo.propose(command))).toMatchObject({ code: 'NOT_ALLOWED' });
     }
-    await groups.value(cleo.propose(free('A1', 'Ann')));
-    await groups.value(ben.propose(free('A2', 'Benjamin')));
+    // Her own booking gives her no right to another one.
+    expect(await groups.error(cleo.propose(free('A2', 'Ann', A1)))).toMatchObject({ code: 'REJECTED' });
+    await groups.value(cleo.propose(free('A1', 'Ann', A1)));
+    await groups.value(ben.propose(free('A2', 'Benjamin', A2)));
     expect(ann.state.sold).toEqual({});
   });
 
@@ -199,7 +212,7 @@ describe('the booking sheet', () => {
     const groups = await loadedAgain(secondHall, hall, book('A1', 'Ann'));
     const ann = groups.group('A.1');
     await groups.value(ann.upgrade({ timeoutMs: 60_000 }));
-    await groups.value(ann.propose({ op: 'name', name: 'The concert' }));
+    await groups.value(ann.propose({ op: 'name', name: 'The concert', was: '' }));
     expect(ann.state).toMatchObject({ name: 'The concert', isOpen: true, sold: { A1: { name: 'Ann', id: 'A' } } });
   });
 
@@ -207,9 +220,66 @@ describe('the booking sheet', () => {
     const sold = run(hall, hall.initial, ['Ann', book('E8', 'Ann')]);
     expect(() => run(hall, sold, ['Ben', book('E8', 'Ben')])).toThrow('Seat E8 was just booked by Ann.');
     expect(() => run(hall, sold, ['Ben', book('F1', 'Ben')])).toThrow('There is no seat F1.');
-    expect(() => run(hall, sold, ['Olga', { op: 'plan', rows: 4, seatsInRow: 8 }])).toThrow('Seat E8 is booked');
+    expect(() => run(hall, sold, ['Olga', setRows(4, 5)])).toThrow('Seat E8 is booked');
     const closed = run(hall, sold, ['Olga', { op: 'sale', isOpen: false }]);
     expect(() => run(hall, closed, ['Ben', book('A1', 'Ben')])).toThrow('The sale is closed.');
-    expect(run(hall, closed, ['Olga', free('E8', 'Ann')]).sold).toEqual({});
+    expect(run(hall, closed, ['Olga', free('E8', 'Ann', sold.sold.E8)]).sold).toEqual({});
+  });
+
+  test('replays a log of version 3 by its rules, sells seats before the upgrade, and keeps them after it', async () => {
+    const groups = new Groups<unknown, unknown, unknown>(thirdHall, names);
+    const log = [book('A1', 'Ann'), book('A2', 'Ann'), { op: 'free', seat: 'A2', name: 'Ann' }];
+    for (const command of [...log, { op: 'plan', rows: 2, seatsInRow: 3 }, { op: 'name', name: 'The concert' }])
+      await groups.value(groups.group('A.1').propose(command));
+    for (const name of names) {
+      groups.close(name);
+      groups.code.set(name, hall);
+      groups.reopen(name);
+    }
+    const ann = groups.group('A.1');
+    const patient = { timeoutMs: 60_000 };
+    await groups.value(ann.propose(book('B1', 'Ann'), patient));
+    const was = { name: 'Ann', id: 'A' as PersonId, number: 0 };
+    const kept = { name: 'The concert', isOpen: true, rows: 2, seatsInRow: 3, lastNumber: 0 };
+    expect(ann.state).toEqual({ ...kept, sold: { A1: was, B1: was } });
+    // Version 3 would free the seat whoever has it.
+    const cancel = free('A1', 'Ann', was);
+    expect(await groups.error(ann.propose(cancel, patient))).toMatchObject({ code: 'VERSION_NOT_IN_FORCE' });
+    await groups.value(ann.upgrade(patient));
+    await groups.value(ann.propose(cancel));
+    expect(ann.state).toEqual({ ...kept, sold: { B1: was } });
+  });
+
+  test.each(['Ben', 'Ann'])('keeps a newer booking by %s when a cancellation arrives late', (next) => {
+    const booked = run(hall, hall.initial, ['Ann', book('B1', 'Ann')]);
+    const cancel = free('B1', 'Ann', booked.sold.B1);
+    const freed = run(hall, booked, ['Ann', cancel]);
+    expect(run(hall, freed, ['Olga', cancel])).toEqual(freed);
+    const again = run(hall, freed, [next, book('B1', next)]);
+    expect(() => run(hall, again, ['Olga', cancel])).toThrow(`Seat B1 has been booked again, by ${next}.`);
+  });
+
+  test('counts a booking that one user sends twice as one', () => {
+    const booked = run(hall, hall.initial, ['Ann', book('B1', 'Ann')]);
+    expect(run(hall, booked, ['Ann', book('B1', 'Ann')])).toEqual(booked);
+  });
+
+  test('combines changes of the rows and of the seats per row, and refuses to overwrite an unseen size or name', () => {
+    const name: BookingCommand = { op: 'name', name: 'The concert', was: '' };
+    const after = run(hall, hall.initial, ['Olga', setRows(12, 5)], ['Olga', setSeats(10, 8)], ['Olga', name]);
+    expect(after).toMatchObject({ rows: 12, seatsInRow: 10 });
+    expect(() => run(hall, after, ['Olga', setRows(6, 5)])).toThrow('The number of rows is 12 now, not 5.');
+    expect(() => run(hall, after, ['Olga', { ...name, name: 'The play' }])).toThrow('changed to “The concert”');
+  });
+
+  test('says that a seat is yours only while it is, and offers a seat only while one is free', () => {
+    const small = run(hall, hall.initial, ['Olga', setRows(1, 5)], ['Olga', setSeats(1, 8)]);
+    const full = run(hall, small, ['Bob', book('A1', 'Bob')]);
+    const other = { own: [], step: null, mayBook: true };
+    const bob = { ...other, step: { op: 'book', seat: 'A1' } } as const;
+    expect(statusOf(small, other)).toBe('Tap a free seat to book it.');
+    expect(statusOf(full, other)).toBe('All seats are sold.');
+    expect(statusOf(full, { ...bob, own: ['A1'] })).toBe('Seat A1 is yours. All seats are sold.');
+    expect(statusOf(small, bob)).toBe('Your booking of seat A1 was cancelled.');
   });
 });
