@@ -1,8 +1,15 @@
 /** A chat: the group replicates the messages in one order, and presence shows who is online and who is typing. */
+import { formDraft } from 'flotilla';
 import { chat, type ChatCommand, type ChatState, messagesAfter } from 'flotilla/machines';
-import { useConnection, usePresence, useReplicated } from 'flotilla/react';
-import { type KeyboardEvent, type ReactElement, type SubmitEvent, useEffect, useRef, useState } from 'react';
-import { useCommands } from '../shared/commands.ts';
+import { useConnection, useGroup, usePresence, useReplicated } from 'flotilla/react';
+import {
+  type KeyboardEvent,
+  type ReactElement,
+  type SubmitEvent,
+  useEffect,
+  useRef,
+  useSyncExternalStore,
+} from 'react';
 import { Header } from '../shared/header.tsx';
 import { browserOf, here } from '../shared/online-users.tsx';
 import { showPage } from '../shared/page.tsx';
@@ -86,8 +93,11 @@ function WhoTypes(): ReactElement {
 function Say({ onSay }: { readonly onSay: () => void }): ReactElement {
   const name = usePresence(here, ({ self }) => self?.name ?? '');
   const update = usePresence(here, (presence) => presence.update);
-  const { propose, failure } = useCommands<ChatCommand>();
-  const [text, setText] = useState('');
+  const group = useGroup<ChatState, ChatCommand>();
+  // The draft survives a reload, and a refused message can return to it.
+  const draft = formDraft(group, 'message', { initial: { text: '' }, edit: ({ say }) => ({ text: say }) });
+  const { text } = useSyncExternalStore(draft.subscribe, draft.getSnapshot);
+  const excess = text.trim().length - maxCharacters;
   useEffect(() => {
     update(text === '' ? { does: null, to: null } : { does: 'types', to: message });
     if (text === '') return;
@@ -96,20 +106,20 @@ function Say({ onSay }: { readonly onSay: () => void }): ReactElement {
     // Every key restarts the timer.
   }, [update, text]);
   const say = (): void => {
-    if (text.trim() === '') return;
-    setText('');
-    void propose({ say: text.trim(), as: name });
-    onSay();
+    if (text.trim() === '' || excess > 0) return;
+    if (draft.submit({ say: text.trim(), as: name }).error === undefined) onSay();
   };
   return (
     <>
-      {failure !== null && (
+      {excess > 0 && (
         <p role="alert" className="problem">
-          {failure.reason} <button onClick={() => setText(failure.command.say)}>Edit and resend</button>
+          A message can have {maxCharacters.toLocaleString('en')} characters. This one has {excess.toLocaleString('en')}{' '}
+          too many.
         </p>
       )}
       <form
         className="say"
+        data-reload-safe
         onSubmit={(event: SubmitEvent) => {
           event.preventDefault();
           say();
@@ -121,8 +131,8 @@ function Say({ onSay }: { readonly onSay: () => void }): ReactElement {
           rows={1}
           dir="auto"
           value={text}
-          maxLength={maxCharacters}
-          onChange={({ target }) => setText(target.value)}
+          aria-invalid={excess > 0}
+          onChange={({ target }) => draft.set({ text: target.value })}
           onKeyDown={(event: KeyboardEvent) => {
             // While letters are being composed, Enter chooses among them.
             if (event.key !== 'Enter' || event.shiftKey || event.nativeEvent.isComposing) return;
@@ -136,4 +146,4 @@ function Say({ onSay }: { readonly onSay: () => void }): ReactElement {
   );
 }
 
-showPage('chat', chat('flotilla chat 1'), <ChatPage />);
+showPage('chat', chat('flotilla chat 1'), <ChatPage />, { describe: ({ say }) => say });
