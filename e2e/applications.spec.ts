@@ -317,12 +317,17 @@ test('only one of three concurrent bookings gets a seat, and an offline booking 
   for (const page of pages) await page.getByRole('button', { name: 'Seat B3' }).click();
   await partition.undo();
   for (const page of pages) await expect(page.getByText('1 of 40 seats are sold.')).toBeVisible();
-  const messages = (): Promise<string[]> =>
-    Promise.all(pages.map((page) => page.getByRole('main').getByRole('status').innerText()));
-  const saying = async (text: RegExp): Promise<string[]> => (await messages()).filter((message) => text.test(message));
-  await expect.poll(() => saying(/is yours/)).toHaveLength(1);
-  await expect.poll(() => saying(/^Seat B3 was just booked by Guest \d/)).toHaveLength(2);
+  const saying = async (text: RegExp): Promise<number> => {
+    const counts = await Promise.all(pages.map((page) => page.getByText(text).count()));
+    return counts.filter((count) => count > 0).length;
+  };
+  await expect.poll(() => saying(/^Seat B3 is yours/)).toBe(1);
+  await expect.poll(() => saying(/^Not saved: Seat B3 was just booked by Guest \d/)).toBe(2);
   for (const page of pages) await expect(page.getByRole('button', { name: /^Seat B3, taken by Guest/ })).toBeVisible();
+  for (const page of pages) {
+    const discard = page.getByRole('button', { name: 'Discard' });
+    if (await discard.isVisible()) await discard.click();
+  }
 
   await changeOffline(users, {
     act: async (page) => {
@@ -361,9 +366,78 @@ test("a booking can be cancelled from the user's second device or by an owner, b
 
   await ann.keyboard.press('Escape');
   await ann.getByRole('button', { name: 'Seat B3' }).click();
+  await expect(ann.getByText('Seat B3 is yours.')).toBeVisible();
   await seat(owner.page).click();
   await giveBack(owner.page).click();
   await expect(ben.getByText('0 of 40 seats are sold.')).toBeVisible();
+  await expect(ann.getByRole('main').getByRole('status')).toHaveText('Your booking of seat B3 was cancelled.');
+});
+
+test('delayed changes of a hall destroy nothing, and a phone shows every refusal in a large hall @long', async ({
+  cluster,
+  demo,
+}) => {
+  const group = await cluster(threeAt(`${demo}booking/`));
+  const [owner, annsTab, bobsTab] = group.members;
+  const [{ page: olga }, { page: ann }, { page: bob }] = group.members;
+  const seat = (page: Page, name: string): Locator => page.getByRole('button', { name: `Seat ${name},` });
+  for (const page of [olga, ann, bob]) await page.setViewportSize({ width: 375, height: 667 });
+  await callMe(ann, 'Ann');
+  await callMe(bob, 'Bob');
+  await seat(bob, 'B1').dblclick({ delay: 100 });
+  await expect(bob.getByText('Seat B1 is yours.')).toBeVisible();
+  await seat(olga, 'B1').and(olga.locator('.sold')).click();
+
+  let partition = await group.partition([owner], [annsTab, bobsTab]);
+  await olga.getByRole('button', { name: 'Release seat' }).click();
+  await olga.getByLabel(/^Rows/).selectOption('19');
+  await olga.getByLabel(/^Rows/).selectOption('20');
+  await olga.getByLabel('Seats per row').selectOption('10');
+  await seat(bob, 'B1').click();
+  await bob.getByRole('button', { name: 'Cancel booking' }).dblclick();
+  await seat(ann, 'B1').and(ann.locator('.free')).click();
+  await expect(ann.getByText('Seat B1 is yours.')).toBeVisible();
+  await partition.undo();
+  await expect(olga.getByText('Not saved: Seat B1 has been booked again, by Ann.')).toBeInViewport();
+  for (const page of [olga, ann, bob]) await expect(page.getByText('1 of 200 seats are sold.')).toBeVisible();
+
+  partition = await group.partition([owner, annsTab], [bobsTab]);
+  for (const page of [ann, bob]) for (const name of ['K5', 'K6']) await seat(page, name).click();
+  await expect(ann.getByText('3 of 200 seats are sold.')).toBeVisible();
+  await partition.undo();
+  const refusals = bob.getByText(/^Not saved: Seat K\d was just booked by Ann/);
+  await expect(refusals).toHaveCount(2);
+  await expect(refusals.first()).toBeInViewport();
+  await bob.reload();
+  await expect(refusals).toHaveCount(2);
+  await seat(ann, 'T10').click();
+  await seat(ann, 'T10').and(ann.locator('.own')).click();
+  await expect(ann.getByRole('button', { name: 'Cancel booking' })).toBeInViewport();
+  await olga.getByRole('button', { name: 'Close the sale' }).dblclick();
+  await expect(syncStatus(olga)).not.toContainText('unsaved');
+  await expect(olga.getByRole('button', { name: 'Open the sale' })).toBeVisible();
+});
+
+test('a chat message is neither cut nor lost at a reload while it is written, and a double click sends it once @long', async ({
+  openTab,
+  demo,
+  signaling,
+}) => {
+  const page = await openTab(`${demo}chat/?signaling=${encodeURIComponent(signaling.url)}`);
+  await page.setViewportSize({ width: 375, height: 667 });
+  const field = page.getByLabel('Message', { exact: true });
+  const long = `${'word '.repeat(2000)}end`;
+  await field.focus();
+  await page.keyboard.insertText(long);
+  await field.press('Enter');
+  await expect(page.getByText('This one has 3 too many.')).toBeVisible();
+  await page.reload();
+  await expect(field).toHaveValue(long);
+  await field.fill('Ahoy');
+  await page.getByRole('button', { name: 'Send' }).dblclick();
+  await expect(syncStatus(page)).toContainText('All changes are saved');
+  await expect(page.getByLabel('Messages').getByText('Ahoy')).toHaveCount(1);
+  await expect(field).toHaveValue('');
 });
 
 test('the chat shows left-to-right and right-to-left text, and turns an https URL into a link but not a javascript: URL @long', async ({
