@@ -221,9 +221,9 @@ function inspectorClass(): CustomElementConstructor {
 
     #decisions(): HTMLElement[] {
       const isNews = ({ decision }: { readonly decision: Decision }): boolean => !routine.has(decision.rule);
-      return newestDecisions(this.#recording.records, shownDecisions, isNews).map(({ sentence, source }) => {
+      return newestDecisions(this.#recording.records, shownDecisions, isNews).map(({ sentence, source, term }) => {
         const line = element('li', '');
-        line.append(element('span', sentence), ' ', element('cite', source));
+        line.append(`Decided in term ${term}: `, element('span', sentence), ' ', element('cite', source));
         return line;
       });
     }
