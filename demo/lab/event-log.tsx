@@ -2,6 +2,7 @@
 import type { ReactElement } from 'react';
 import type { Timeline } from '../view/timeline.ts';
 
+/** The number of recent events that are listed. Truncations and retries stay, however old they are. */
 const shownEvents = 30;
 
 export function EventLog({
@@ -13,9 +14,9 @@ export function EventLog({
   readonly time: number;
   readonly onSeek: (time: number) => void;
 }): ReactElement {
-  const described = timeline.events
-    .filter(({ at }) => at <= time)
-    .slice(-shownEvents)
+  const past = timeline.events.filter(({ at }) => at <= time);
+  const described = [...past.entries()]
+    .filter(([place, { topic }]) => topic !== undefined || place >= past.length - shownEvents)
     .reverse();
   return (
     <section className="panel story" aria-label="Events">
@@ -24,8 +25,8 @@ export function EventLog({
         <p className="quiet">No events yet. The first member whose election timer expires starts an election.</p>
       )}
       <ol aria-live="polite">
-        {described.map(({ at, text, weight }) => (
-          <li key={`${at} ${text}`} className={weight}>
+        {described.map(([place, { at, text, weight, topic }]) => (
+          <li key={`${place} ${text}`} className={topic ?? weight}>
             <button
               type="button"
               title="Jump to this event"

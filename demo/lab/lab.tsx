@@ -223,6 +223,7 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
           </h2>
           <AllLogs
             player={player}
+            isRetry={timeline.isRetry}
             labels={isBreaking ? undefined : lesson?.logLabels}
             hasSpareColumn={lesson !== null && notation.has('progress')}
             selection={selection}
@@ -234,7 +235,7 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
       <aside>
         {!isTaught && (
           <>
-            {member !== undefined && <MemberDetails player={player} id={member} />}
+            {member !== undefined && <MemberDetails player={player} timeline={timeline} id={member} />}
             <RunEventLog player={player} timeline={timeline} onSeek={seek} />
           </>
         )}
@@ -301,7 +302,7 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
         )}
         {member !== undefined && (
           <MemberPanel player={player} id={member}>
-            {isTaught && <MemberDetails player={player} id={member} />}
+            {isTaught && <MemberDetails player={player} timeline={timeline} id={member} />}
           </MemberPanel>
         )}
         {flight !== undefined && <MessagePanel player={player} flight={flight} />}
@@ -340,6 +341,7 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
 interface LogsProps {
   readonly player: Player;
   readonly hasSpareColumn: boolean;
+  readonly isRetry: Timeline['isRetry'];
   readonly labels: Lesson['logLabels'];
   readonly selection: Selection;
   readonly onSelect: (selection: Selection) => void;

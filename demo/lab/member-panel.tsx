@@ -12,12 +12,12 @@ import {
 } from 'react';
 import { Button } from 'react-aria-components';
 import type { ClusterAction } from '../../toolkit/simulation/cluster-actions.ts';
-import { newestDecisions } from '../../toolkit/trace/explanations.ts';
+import { type DecisionRecord, newestDecisions } from '../../toolkit/trace/explanations.ts';
 import { lastOf, type MemberPicture } from '../../toolkit/trace/picture.ts';
 import type { LinkRecord } from '../../toolkit/trace/records.ts';
 import { letterOf, preCandidateMeaning, standing, withLetters } from '../view/names.ts';
 import { type Control, ControlsContext } from '../view/offered-controls.ts';
-import { whyNotCommitted } from '../view/timeline.ts';
+import { type Timeline, whyNotCommitted } from '../view/timeline.ts';
 import type { Frame, Player } from './player.ts';
 import { useFrame } from './use-frame.ts';
 
@@ -85,6 +85,10 @@ interface MemberProps {
   readonly id: NodeId;
 }
 
+interface DetailsProps extends MemberProps {
+  readonly timeline: Timeline;
+}
+
 /** What can be done to a member. */
 export function MemberPanel({ player, id, children }: MemberProps & { readonly children?: ReactNode }): ReactNode {
   const member = useFrame(player, ({ picture }) => picture.members.get(id));
@@ -123,7 +127,7 @@ export function MemberPanel({ player, id, children }: MemberProps & { readonly c
 }
 
 /** What a member knows, and why it decided as it did. */
-export function MemberDetails({ player, id }: MemberProps): ReactNode {
+export function MemberDetails({ player, timeline, id }: DetailsProps): ReactNode {
   const picture = useFrame(player, (frame) => frame.picture);
   const member = picture.members.get(id);
   if (member === undefined) return null;
@@ -143,7 +147,7 @@ export function MemberDetails({ player, id }: MemberProps): ReactNode {
       </dl>
       {role === 'pre-candidate' && member.condition === 'running' && <p className="why">{preCandidateMeaning}</p>}
       {waiting !== null && <p className="why">{waiting}</p>}
-      <Decisions player={player} id={id} />
+      <Decisions player={player} timeline={timeline} id={id} />
     </section>
   );
 }
@@ -247,27 +251,44 @@ const routine = new Set([
   'isPossibleAcknowledgement',
   'applicable',
   'mayServeRead',
-  'isKnownToAgree',
+  'mayOverwrite',
 ]);
+
+function isNews({ decision: { rule, verdict } }: DecisionRecord): boolean {
+  // The rule only saves a check, and the check has its own explanation.
+  if (rule === 'isKnownToAgree') return false;
+  if (rule === 'isConflict') return verdict === true;
+  return !routine.has(rule) || verdict === false;
+}
+
 const shownDecisions = 5;
 const searchedRecords = 3000;
 
-function Decisions({ player, id }: { readonly player: Player; readonly id: NodeId }): ReactElement {
+const secondsOf = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
+
+function Decisions({ player, timeline, id }: DetailsProps): ReactElement {
   const { recording, frame } = player;
   const end = recording.countUntil(frame.time);
   const recent = recording.records.slice(Math.max(0, end - searchedRecords), end);
-  const described = newestDecisions(
-    recent,
-    shownDecisions,
-    ({ node, decision }) => node === id && !(routine.has(decision.rule) && decision.verdict !== false),
+  const described = newestDecisions(recent, shownDecisions, (record) => record.node === id && isNews(record));
+  const truncation = timeline.events.findLast(
+    ({ at, topic, nodes }) => topic === 'truncation' && at <= frame.time && nodes.includes(id),
   );
   return (
     <div className="decisions">
       <h2>Why?</h2>
+      {truncation !== undefined && (
+        <p className="why">
+          <time>Latest truncation, at {secondsOf(truncation.at)}:</time> {truncation.text}
+        </p>
+      )}
       {described.length === 0 && <p className="quiet">No recent decisions.</p>}
       <ol>
-        {described.map(({ sentence, source, at }, i) => (
+        {described.map(({ sentence, source, at, term }, i) => (
           <li key={`${at} ${i}`}>
+            <time>
+              Decided at {secondsOf(at)}, in term {term}:
+            </time>{' '}
             <q>{withLetters(sentence)}</q>
             <cite>{source}</cite>
           </li>

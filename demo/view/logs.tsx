@@ -16,6 +16,7 @@ import {
   type ProgressPicture,
   termIn,
 } from '../../toolkit/trace/picture.ts';
+import type { EntryRecord } from '../../toolkit/trace/records.ts';
 import { entryText, letterOf, shortNameOf } from './names.ts';
 import { colourClass, NotationContext } from './notation.ts';
 import { ControlsContext } from './offered-controls.ts';
@@ -36,6 +37,8 @@ interface LogsProps {
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** The index of an entry that violates a rule. It is scrolled into view, and differing commands in it are marked. */
   readonly violated?: number | undefined;
+  /** Selects the entries to mark as retries of a client. */
+  readonly isRetry?: (entry: EntryRecord) => boolean;
   readonly selection: Selection;
   readonly onSelect: (selection: Selection) => void;
 }
@@ -70,6 +73,7 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
   hasSpareColumn = false,
   labels,
   violated,
+  isRetry,
   selection,
   onSelect,
 }: LogsProps): ReactElement {
@@ -160,6 +164,7 @@ export const Logs: NamedExoticComponent<LogsProps> = memo(function Logs({
                 durable={member.durable}
                 reference={notation.has('conflicts') ? reference : null}
                 disputed={disputed}
+                isRetry={isRetry}
                 match={known(member)?.match}
                 next={known(member)?.next}
                 name={letterOf(member.id)}
@@ -195,6 +200,7 @@ interface EntriesProps {
   readonly reference: LogPicture | null;
   /** The index at which the members have different commands. */
   readonly disputed: number | undefined;
+  readonly isRetry: LogsProps['isRetry'];
   /** What the leader knows of this log, if it keeps one of another member. */
   readonly match: number | undefined;
   readonly next: number | undefined;
@@ -221,6 +227,7 @@ const Entries = memo(function Entries(props: EntriesProps): ReactElement {
       );
     }
     const isConflict = reference !== null && (termIn(reference, index) ?? entry.term) !== entry.term;
+    const isRetry = props.isRetry?.(entry) === true;
     const hasStages = notation.has('entry-stages');
     const isOpen = notation.has('commitment') && index > Math.max(commit, applied);
     const isVolatile = hasStages && index > durable;
@@ -235,6 +242,7 @@ const Entries = memo(function Entries(props: EntriesProps): ReactElement {
     const words = [
       `entry ${index}${notation.has('terms') ? ` of term ${entry.term}` : ''}: ${entryText(entry)}`,
       isOpen ? 'not known to be committed' : notation.has('commitment') ? stage : '',
+      isRetry ? 'a retry: the client had no result for its earlier attempt' : '',
       isVolatile ? 'not on disk yet' : '',
       index === disputed ? 'the servers have different commands here' : '',
       isConflict ? 'conflicts with the leader’s log' : '',
@@ -246,6 +254,7 @@ const Entries = memo(function Entries(props: EntriesProps): ReactElement {
         title={lines([...words, ...title])}
         term={notation.has('terms') ? entry.term : undefined}
         what={entryText(entry)}
+        isRetry={isRetry}
       />
     );
   };
@@ -259,11 +268,13 @@ const Cell = memo(function Cell({
   title,
   term,
   what,
+  isRetry = false,
 }: {
   readonly className: string;
   readonly title: string;
   readonly term?: number | undefined;
   readonly what?: string;
+  readonly isRetry?: boolean;
 }): ReactElement {
   return (
     <td className={className} title={title}>
@@ -271,6 +282,7 @@ const Cell = memo(function Cell({
         <>
           {term !== undefined && <span className="term">{term}</span>}
           <span className="what">{what}</span>
+          {isRetry && <span className="retry">retry</span>}
         </>
       )}
     </td>

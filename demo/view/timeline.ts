@@ -1,10 +1,12 @@
 /** Summarizes a growing recording: each member's intervals in one role and term, and one sentence per event. */
 import type { NodeId } from 'flotilla';
-import type { MemberPicture, Picture } from '../../toolkit/trace/picture.ts';
+import { draw, emptyPicture, lastOf, type MemberPicture, type Picture, termIn } from '../../toolkit/trace/picture.ts';
 import type { Recording } from '../../toolkit/trace/recording.ts';
-import type { Condition, LinkRecord, TraceRecord } from '../../toolkit/trace/records.ts';
+import type { Condition, EntryRecord, LinkRecord, TraceRecord } from '../../toolkit/trace/records.ts';
+import { ClientRetries, type Retry } from './client-retries.ts';
 import { describeChange, type LinkTrouble, troubleOf } from './link-troubles.ts';
 import { letterOf, unreachable, withLetters } from './names.ts';
+import { Truncations } from './truncations.ts';
 
 /** A member was the same from a moment until the next interval. */
 export interface RoleInterval {
@@ -20,6 +22,8 @@ export interface TimelineEvent {
   /** The members that it is about. */
   readonly nodes: readonly NodeId[];
   readonly weight: 'great' | 'small';
+  /** Marks the events that explain why a command has left a log, or has come back. */
+  readonly topic?: 'truncation' | 'retry';
 }
 
 const lettersOf = (ids: readonly NodeId[]): string => ids.map(letterOf).join(' ');
@@ -28,6 +32,10 @@ export class Timeline {
   readonly #recording: Recording;
   readonly #intervals: Map<NodeId, RoleInterval[]> = new Map();
   readonly #events: TimelineEvent[] = [];
+  readonly #truncations = new Truncations();
+  readonly #retries = new ClientRetries();
+  /** The cluster before the next record. */
+  #picture = emptyPicture;
   #done = 0;
   #commit = 0;
   #version = 0;
@@ -55,13 +63,40 @@ export class Timeline {
     return this.#events;
   }
 
+  /** Returns whether a leader has appended this entry for a client's retry. */
+  readonly isRetry = (entry: EntryRecord): boolean => {
+    this.#follow();
+    return this.#retries.isRetry(entry);
+  };
+
   /** Takes in what was recorded since the last call. */
   #follow(): void {
     const { records } = this.#recording;
     for (; this.#done < records.length; this.#done++) {
       const record = records[this.#done];
-      if (record !== undefined) this.#take(record);
+      if (record === undefined) continue;
+      this.#take(record);
+      this.#explainLogs(record);
+      this.#picture = draw(this.#picture, record);
     }
+  }
+
+  #explainLogs(record: TraceRecord): void {
+    const { at } = record;
+    const { members } = this.#picture;
+    const explain = (topic: 'truncation' | 'retry', text: string, node: NodeId): void => {
+      this.#events.push({ at, text, nodes: [node], weight: 'great', topic });
+    };
+    for (const retry of this.#retries.take(record, members)) explain('retry', retryText(retry), retry.write.node);
+    if (!('role' in record)) return;
+    const { node } = record;
+    if (record.name === 'Replicate' && this.#retries.isRetry(record.entry)) {
+      const { index, term, text } = record.entry;
+      explain('retry', `${letterOf(node)} appends the retry (${text}) as a new entry ${index} of term ${term}.`, node);
+    }
+    const member = members.get(node);
+    const truncation = member === undefined ? null : this.#truncations.take(record, member);
+    if (truncation !== null) explain('truncation', truncation, node);
   }
 
   #take(record: TraceRecord): void {
@@ -176,6 +211,12 @@ export class Timeline {
   }
 }
 
+function retryText({ write: { node, text }, to }: Retry): string {
+  const name = letterOf(node);
+  const how = to === node ? `${name} now leads` : `${name} sends it to ${letterOf(to)}`;
+  return `The client of ${name} has no result yet, so its write is retried (${text}): ${how}.`;
+}
+
 function answerText({ node, text, outcome, answer }: Extract<TraceRecord, { readonly name: 'Operation' }>): string {
   const client = `The client of ${letterOf(node)}`;
   if (outcome === 'done') {
@@ -197,18 +238,21 @@ export function leaderOf(picture: Picture): MemberPicture | null {
 
 /** What holds up the newest entry of a leader, in a sentence; null if nothing does. */
 export function whyNotCommitted({ members }: Picture, leader: MemberPicture): string | null {
-  const last = leader.log.start.index + leader.log.entries.length;
+  const last = lastOf(leader.log);
   if (leader.commit >= last) return null;
-  const has = (id: NodeId): boolean => (leader.progress.get(id)?.match ?? 0) >= last;
-  const missing = leader.voters.filter((id) => !has(id));
-  const needed = Math.floor(leader.voters.length / 2) + 1;
-  const count = leader.voters.length - missing.length;
-  const reasons = missing.map((id) => {
+  const term = termIn(leader.log, last);
+  if (term !== leader.term)
+    return `Entry ${last} is from term ${term}, so it commits only together with an entry from term ${leader.term}.`;
+  const isMissing = (id: NodeId): boolean => (leader.progress.get(id)?.match ?? 0) < last;
+  const tally = (voters: readonly NodeId[], name: string): string => {
+    const count = voters.filter((id) => !isMissing(id)).length;
+    return `${count} of ${voters.length} ${name} (a majority is ${Math.floor(voters.length / 2) + 1})`;
+  };
+  const joint = leader.outgoing.length > 0 ? `, and by ${tally(leader.outgoing, 'outgoing voters')}` : '';
+  const missing = [...new Set([...leader.voters, ...leader.outgoing])].filter(isMissing).map((id) => {
     const condition = members.get(id)?.condition;
     return `${letterOf(id)}${condition === undefined || condition === 'running' ? '' : ` (${condition})`}`;
   });
-  return (
-    `Entry ${last} is stored on ${count} of ${leader.voters.length} voters and needs ${needed}. Waiting for ` +
-    `${reasons.join(', ')}.`
-  );
+  const waiting = missing.length > 0 ? ` Waiting for ${missing.join(', ')}.` : '';
+  return `Entry ${last} is acknowledged by ${tally(leader.voters, 'voters')}${joint}.${waiting}`;
 }

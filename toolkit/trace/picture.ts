@@ -5,7 +5,15 @@
 import type { ProgressState } from '../../src/core/progress.ts';
 import type { RoleName } from '../../src/core/trace.ts';
 import type { Index, NodeId, Term } from '../../src/core/types.ts';
-import type { Condition, ConditionRecord, EntryRecord, EventRecord, LinkRecord, TraceRecord } from './records.ts';
+import type {
+  Condition,
+  ConditionRecord,
+  EntryRecord,
+  EventRecord,
+  LinkRecord,
+  MessageRecord,
+  TraceRecord,
+} from './records.ts';
 
 /** A member's log: its start (the last compacted position) and its entries. */
 export interface LogPicture {
@@ -36,6 +44,8 @@ export interface MemberPicture {
   /** The index of the member's last durable entry. */
   readonly durable: Index;
   readonly log: LogPicture;
+  /** The index at which the last message with entries ended. */
+  readonly receivedTo?: Index;
   /** The ticks remaining until the election timeout, as of time `at`; null on a leader or a stopped member. */
   readonly timer: { readonly ticks: number; readonly at: number } | null;
   readonly voters: readonly NodeId[];
@@ -156,6 +166,13 @@ function withDetail(member: MemberPicture, record: EventRecord): MemberPicture {
       return withEntries(member, record.entry.index - 1, [record.entry]);
     case 'TakeEntries':
       return withEntries(member, record.after, record.entries);
+    case 'ReceiveAppendEntries':
+    case 'ReceiveCommittedEntries':
+      return withReceived(member, record.msg);
+    case 'Decision': {
+      const end = shortenedTo(member, record);
+      return end === null ? member : withEntries(member, end, []);
+    }
     case 'Persisted':
       return { ...member, durable: record.durable };
     case 'Applied':
@@ -179,6 +196,21 @@ function withDetail(member: MemberPicture, record: EventRecord): MemberPicture {
     default:
       return member;
   }
+}
+
+function withReceived(member: MemberPicture, message: MessageRecord | undefined): MemberPicture {
+  const receivedTo = Number(message?.prevIndex) + Number(message?.count);
+  return Number.isNaN(receivedTo) ? member : { ...member, receivedTo };
+}
+
+/**
+ * Returns the new last index if the member decides to truncate its log at the end of a message; otherwise null. Only a
+ * broken rule does so, and no `TakeEntries` follows.
+ */
+export function shortenedTo({ receivedTo }: MemberPicture, record: EventRecord): Index | null {
+  if (record.name !== 'Decision') return null;
+  const { rule, operands, verdict } = record.decision;
+  return rule === 'isConflict' && verdict === true && operands.sentTerm === undefined ? (receivedTo ?? null) : null;
 }
 
 function withEntries(member: MemberPicture, after: Index, entries: readonly EntryRecord[]): MemberPicture {
