@@ -13,7 +13,7 @@ import type { Leader } from './role-state.ts';
 import type { HeartbeatResponse, NodeId } from './types.ts';
 import { advanceCommit } from './commitment.ts';
 import { leaveJointIfDue } from './joint-consensus.ts';
-import { decidesAlone, otherVoterOfPair } from './two-voters.ts';
+import { decidesAlone, isLeavingPair, otherVoterOfPair } from './two-voters.ts';
 import { becomeFollower } from './roles.ts';
 import { slowIntervalTimeouts, slowPeriodOf, tickLag } from './slow-heartbeats.ts';
 import { tickLeadershipTransfer } from './leadership-transfer.ts';
@@ -85,7 +85,8 @@ function checkQuorum(replica: RaftState, leader: Leader): boolean {
   const isActive = (id: NodeId): boolean => id === replica.id || leader.progress.get(id)?.recentlyActive === true;
   const other = otherVoterOfPair(replica);
   leader.isOtherSilent = other !== null && !isActive(other);
-  const quorumIsActive = isQuorum(replica.configuration, isActive) || decidesAlone(replica, leader);
+  const quorumIsActive =
+    isQuorum(replica.configuration, isActive) || (decidesAlone(replica, leader) && !isLeavingPair(replica));
   if (!leader.isQuiet) for (const progress of leader.progress.values()) progress.recentlyActive = false;
   return replica.rules.mayGoOnLeading({ quorumIsActive });
 }

@@ -201,6 +201,15 @@ export function mayElectAlone(replica: RaftState): boolean {
 }
 
 /**
+ * Returns whether an unapplied change takes this replica's vote. Nothing from that change on commits without the other
+ * voter (W2), so a leader must not stay in office alone: the members would wait, and be offered no recovery.
+ */
+export function isLeavingPair(replica: RaftState): boolean {
+  const change = openingChange(replica);
+  return change !== null && !isVoter(change, replica.id);
+}
+
+/**
  * Returns the configuration of the unapplied membership change, if it lets another leader be elected without this
  * replica's vote; otherwise null. A leader has at most one unapplied change (M1, E16).
  */

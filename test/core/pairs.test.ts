@@ -99,6 +99,17 @@ describe('the leader of a two-voter group', () => {
     expect([cluster.leader, cluster.shape('b')]).toEqual(['b', 'b']);
   });
 
+  test('W2 steps down if the other voter is lost before it has stored the demotion of the leader', () => {
+    const cluster = pair();
+    cluster.isolate('b');
+    cluster.change('a', 'learner a');
+    cluster.tick(8 * options.electionTicks);
+    expect(cluster.member('a').status.role).not.toBe('leader');
+    cluster.heal();
+    cluster.tick(12 * options.electionTicks);
+    expect(cluster.leader).toBe('b');
+  });
+
   test('W1 continues to commit alone after adding a learner', () => {
     const cluster = ledBy('a', { members: ['a', 'b', 'c'], options, configuration: { voters: ['a', 'b'] } });
     cluster.settle();
