@@ -330,10 +330,7 @@ test('only one of three concurrent bookings gets a seat, and an offline booking 
   }
 
   await changeOffline(users, {
-    act: async (page) => {
-      await callMe(page, 'Ann');
-      await page.getByRole('button', { name: 'Seat C4' }).click();
-    },
+    act: (page) => page.getByRole('button', { name: 'Seat C4' }).click(),
     shows: (page) => page.locator('.pending, .own, .sold').and(page.getByRole('button', { name: 'Seat C4' })),
   });
 });
