@@ -11,12 +11,12 @@ const member = (page: Page, role: string) => page.locator(`[data-role="${role}"]
 
 const frames = ['A', 'B', 'C'];
 
-/** Opens the live view, which has three members in frames, and `count` further tabs that each join as a member. */
+/** Opens the live view, which has three members in frames, and `count` tabs of another device, which join it. */
 async function openClass(openTab: (address?: string) => Promise<Page>, count: number): Promise<[Page, ...Page[]]> {
   const first = await openTab();
   await expectMembers(first, frames.length);
   const tabs: [Page, ...Page[]] = [first];
-  while (tabs.length <= count) tabs.push(await openTab(first.url()));
+  while (tabs.length <= count) tabs.push(await openTab(onAnotherDevice(first.url())));
   for (const tab of tabs) await expectMembers(tab, frames.length + count);
   return tabs;
 }
@@ -66,6 +66,61 @@ async function choose(page: Page, item: string): Promise<void> {
   await page.getByRole('menuitem', { name: item }).click();
 }
 
+const tabsPanel = (page: Page) => page.getByRole('region', { name: 'Tabs' });
+
+/** Adds a tab to the page's own cluster, and waits until it runs a member. */
+async function addTab(page: Page): Promise<Page> {
+  const [tab] = await Promise.all([page.context().waitForEvent('page'), press(page, 'Add a tab')]);
+  await expect(tab.locator('.window .role')).toHaveText([/Follower|Leader/]);
+  return tab;
+}
+
+async function leaderTerm(page: Page): Promise<number> {
+  const labels = await member(page, 'leader').evaluateAll((all) => all.map(({ ariaLabel }) => ariaLabel));
+  return Number(/term (\d+)/.exec(labels.join())?.[1] ?? 0);
+}
+
+/** Returns the log of the member in a tab's only frame. */
+const logOf = (page: Page): Promise<string> =>
+  page.evaluate(`JSON.stringify(frames[0].group.log(100).map(({ index, term, command }) => [index, term, command]))`);
+
+test('each of three tabs closes in turn while it leads, and the other two elect a leader', async ({ openTab }) => {
+  const [first] = await openClass(openTab, 0);
+  const second = await addTab(first);
+  await expect(tabsPanel(second)).toContainText(/Tab 1 holds .* commits stop.*Tab 2 .* commits continue/);
+  const tabs = [first, second, await addTab(first)];
+  for (let round = 1; round <= 3; round++) {
+    const [closing, one, other] = tabs as [Page, Page, Page];
+    await expectMembers(closing, 3);
+    const name = await closing.locator('.window').getAttribute('data-name');
+    await closing.locator(`[data-member="${name}"]`).click();
+    const lead = closing.getByRole('button', { name: 'Make leader' });
+    if (await lead.isVisible()) await lead.click();
+    await expect(tabsPanel(closing)).toContainText('Close this tab, which has the leader');
+    const term = await leaderTerm(closing);
+    await closing.close();
+    for (const page of [one, other]) await expect.poll(() => leaderTerm(page)).toBeGreaterThan(term);
+    await propose(one, 'add boats 1');
+    for (const page of [one, other]) await expectState(page, 'boats', String(round));
+    if (round < 3) tabs.splice(0, 3, one, other, await addTab(one));
+    await expect.poll(async () => (await logOf(one)) === (await logOf(other))).toBe(true);
+  }
+});
+
+test('the members of closed tabs return to the last tab, and to a later visit @long', async ({ openTab }) => {
+  const [first] = await openClass(openTab, 0);
+  const second = await addTab(first);
+  await propose(second, 'set x 1');
+  await first.close();
+  await expect(notice(second)).toContainText('2 of the 3 voters');
+  await expect(second.locator('.window')).toHaveCount(3);
+  await propose(second, 'add x 1');
+  const third = await addTab(second);
+  await Promise.all([second.close(), third.close()]);
+  const [later] = await openClass(openTab, 0);
+  await expectState(later, 'x', '2');
+});
+
 test('the live view starts with three real members, and shows them as it shows simulated ones @long', async ({
   openTab,
 }) => {
@@ -103,7 +158,7 @@ test('a member that is added while another is closed gets its own store @long', 
   expect(await storeOf('C')).toBe(closed);
 });
 
-test('two more tabs show all members, commands and unique names, and a tab that left can rejoin @long', async ({
+test('two tabs of another device show all members, commands and unique names, and a tab that left can rejoin @long', async ({
   openTab,
 }) => {
   const tabs = await openClass(openTab, 2);
@@ -144,18 +199,19 @@ test('an isolated member of this browser is shown as it is, and one on another d
   openTab,
   demo,
 }) => {
-  const [first, tab] = (await openClass(openTab, 1)) as [Page, Page];
+  const [first] = await openClass(openTab, 0);
+  const tab = await addTab(first);
   const phone = await openTab(onAnotherDevice(first.url()));
   const tabs = [first, tab, phone];
   await rename(phone, 'Grace');
   const grace = first.locator('[data-member="Grace"]');
 
   await test.step('a command from each reaches all, and every log has its text', async () => {
-    for (const page of tabs) await expectMembers(page, 5);
+    for (const page of tabs) await expectMembers(page, 4);
     for (const page of tabs) await propose(page, 'add boats 1');
     for (const page of tabs) {
       await expectState(page, 'boats', '3');
-      await expect.poll(() => page.getByRole('cell', { name: 'add boats 1' }).count()).toBeGreaterThanOrEqual(15);
+      await expect.poll(() => page.getByRole('cell', { name: 'add boats 1' }).count()).toBeGreaterThanOrEqual(12);
     }
   });
 
@@ -163,22 +219,22 @@ test('an isolated member of this browser is shown as it is, and one on another d
     const name = await member(tab, 'leader').getAttribute('data-member');
     await member(tab, 'leader').click();
     await tab.getByRole('button', { name: 'Isolate for 10 s' }).click();
-    await expect(tab.locator('.links .cut')).toHaveCount(4);
+    await expect(tab.locator('.links .cut')).toHaveCount(3);
     await expect(tab.locator(`[data-member="${name}"]`)).toHaveAttribute('data-role', /follower|candidate/);
     await expect(member(tab, 'leader')).toHaveCount(1);
-    await propose(tab, 'add boats 1');
+    await propose(phone, 'add boats 1');
     for (const page of tabs) {
       await expectState(page, 'boats', '4');
-      await expectMembers(page, 5);
+      await expectMembers(page, 4);
     }
-    await expect(tab.getByRole('region', { name: 'Events' })).not.toContainText('is down');
+    await expect(tab.getByRole('region', { name: 'Events' })).not.toContainText(`${name} is down`);
   });
 
   await test.step('the other device is cut off', async () => {
     await grace.click();
     await first.getByRole('button', { name: 'Isolate for 10 s' }).click();
     await expect(grace).toHaveAttribute('aria-label', /^Grace: Unreachable/);
-    await expectMembers(first, 5);
+    await expectMembers(first, 4);
   });
 
   await test.step('the run of the class is saved, and opens in the lab', async () => {
@@ -250,14 +306,15 @@ test('visitors get no vote, and a cluster without a majority names its absent vo
   await expect(notice(page)).toHaveCount(0);
 });
 
-test('votes that visitors took home are shown by name, and return to the page with a majority @long', async ({
-  openTab,
-}) => {
+/** Lets three phones take votes and leave with them. Returns a later visit to the page, and the cluster's invite. */
+async function loseVotes(openTab: (address?: string) => Promise<Page>): Promise<{ page: Page; invite: string }> {
   const [first] = await openClass(openTab, 0);
   await expect(learners(first)).toHaveCount(0);
   const invite = first.url();
-  // Visitors of 0.5.0 always joined like this.
-  const voting = invite.replace('?', '?voters=all&');
+  await press(first, 'Why no phones?');
+  await first.getByLabel('Let phones vote').check();
+  const voting = await first.getByLabel('Link', { exact: true }).inputValue();
+  await press(first, 'Close');
   const devices: Page[] = [];
   for (const name of ['Ann', 'Bob', 'Cyd']) devices.push(await joinAs(name, openTab, voting));
   await expectMembers(first, 6);
@@ -272,6 +329,22 @@ test('votes that visitors took home are shown by name, and return to the page wi
 
   const page = await openTab();
   await expect(notice(page)).toContainText('Ann, Bob and Cyd are absent');
+  return { page, invite };
+}
+
+test('a cluster whose votes went home with visitors recovers with its data @long', async ({ openTab }) => {
+  const { page } = await loseVotes(openTab);
+  await press(page, 'Recover');
+  await expect(page.getByRole('button', { name: /^[ABC]: (Follower|Leader)/ })).toHaveCount(3);
+  await propose(page, 'add x 1');
+  await expectState(page, 'x', '2');
+  await expect(notice(page)).toHaveCount(0);
+});
+
+test('votes that visitors took home are shown by name, and return to the page with a majority @long', async ({
+  openTab,
+}) => {
+  const { page, invite } = await loseVotes(openTab);
   await expect(page.getByRole('button', { name: /^(Ann|Bob|Cyd): Unreachable/ })).toHaveCount(3);
   await expect(notice(page).getByRole('button', { name: 'Start over' })).toBeInViewport();
   const ann = await joinAs('Ann', openTab, invite);

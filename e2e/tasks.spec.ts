@@ -26,7 +26,9 @@ test("the teacher's page counts the students who have solved a task, including l
 }) => {
   const first = await openTab();
   await expect(first.locator('[data-role="leader"]')).toHaveCount(1);
-  const second = await openTab(first.url());
+  // Another origin is like another device.
+  const invite = first.url().replace('://', '://phone.');
+  const second = await openTab(invite);
   await expect(first.locator('[data-role="follower"]')).toHaveCount(3);
 
   const count = first.getByRole('region', { name: 'Class task' }).locator('.count');
@@ -38,7 +40,7 @@ test("the teacher's page counts the students who have solved a task, including l
   await expect(count).toHaveText('1 of 1');
 
   // A student who joins late also gets the task.
-  const third = await openTab(first.url());
+  const third = await openTab(invite);
   await expect(ownLab(third).getByText('1 leader now: S1 in term 1')).toBeVisible();
   await expect(count).toHaveText('1 of 2');
   await makeTwoLeaders(ownLab(third));

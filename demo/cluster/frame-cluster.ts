@@ -8,6 +8,7 @@ import type { NodeId } from 'flotilla';
 import { hasWebRtc } from '../shared/start-problem.ts';
 import { newStores, storesOfSlot } from './cluster-stores.ts';
 import type { ProbedLinks } from './link-probe.ts';
+import { firstNames, memberNames } from './member-names.ts';
 import type { ClusterSlot, Reset, SavedCluster } from './saved-cluster.ts';
 
 /** What an open frame gives its page. */
@@ -19,6 +20,8 @@ export interface FrameHandle<Member> {
   readonly member: Member;
   /** Closes the group, and deletes it from a store that other groups share. */
   discard(): Promise<void>;
+  /** Continues the group from this member's log, without the absent voters. The frame then reloads. */
+  recover(): Promise<void>;
 }
 
 export type FrameMessage<Member> =
@@ -36,17 +39,24 @@ export interface FrameClusterInit extends ProbedLinks {
   /** The address of the members' page. */
   readonly page: string;
   readonly slot: ClusterSlot;
+  /** A Web Lock that this page holds until it closes. Default: that of the slot. */
+  readonly lock?: string;
+  /** Whether other tabs run the saved cluster already. This one then has no frames until `hold` names some. */
+  readonly isRunning?: boolean;
 }
 
-const names = ['A', 'B', 'C', 'D', 'E'];
-const firstNames = names.slice(0, 3);
 /** How long a reset waits for the frames to delete their group. */
 const discardMs = 3000;
+
+/** The part of a member id that identifies its store. It outlasts a recovery. */
+const hostOf = (id: string): string | undefined => id.split('.')[0];
 
 export class FrameCluster<Member> {
   readonly #init: FrameClusterInit;
   readonly #listeners = new Set<() => void>();
   #frames: readonly Frame<Member>[] = [];
+  /** The members that are left to other tabs. */
+  #elsewhere: readonly string[] = [];
   #saved: SavedCluster | null = null;
   /** The prefix of the members' database names; null in a cluster that 0.6.0 saved. */
   #stores: string | null = null;
@@ -77,7 +87,7 @@ export class FrameCluster<Member> {
       this.#receive(name, (event as CustomEvent<FrameMessage<Member>>).detail);
     });
     this.#reset = init.slot.reset;
-    this.#start(init.slot.saved);
+    this.#start(init.slot.saved, init.isRunning === true ? memberNames : []);
     void this.#adoptLateWebRtc();
   }
 
@@ -122,16 +132,23 @@ export class FrameCluster<Member> {
   }
 
   get canAdd(): boolean {
-    return this.#saved !== null && this.#frames.length < names.length;
+    return this.#saved !== null && this.#freeName !== undefined;
   }
 
-  #start(saved: SavedCluster | null): void {
+  get #freeName(): string | undefined {
+    const taken = [...this.#elsewhere, ...this.#frames.map(({ name }) => name)];
+    return memberNames.find((name) => !taken.includes(name));
+  }
+
+  #start(saved: SavedCluster | null, elsewhere: readonly string[] = []): void {
+    this.#elsewhere = elsewhere;
     this.#saved = saved;
     this.#stores = saved === null ? newStores(this.#init.slot.key) : (saved.stores ?? null);
     this.#emptied.clear();
     void this.#deleteEarlierStores();
-    const all = names.filter((name) => firstNames.includes(name) || saved?.members[name] !== undefined);
-    this.#set(all.map((name, i) => (saved !== null || i === 0 ? this.#opening(name) : { name, state: 'waiting' })));
+    const all = memberNames.filter((name) => firstNames.includes(name) || saved?.members[name] !== undefined);
+    const here = all.filter((name) => !elsewhere.includes(name));
+    this.#set(here.map((name, i) => (saved !== null || i === 0 ? this.#opening(name) : { name, state: 'waiting' })));
   }
 
   async #deleteEarlierStores(): Promise<void> {
@@ -164,7 +181,8 @@ export class FrameCluster<Member> {
    */
   async #reloadIfCleared(frame: Window): Promise<void> {
     const locks = await frame.navigator.locks.query().catch(() => null);
-    if (locks?.held?.some(({ name }) => name === this.#init.slot.key) === true) this.#haveFramesSeenLock = true;
+    const { slot, lock = slot.key } = this.#init;
+    if (locks?.held?.some(({ name }) => name === lock) === true) this.#haveFramesSeenLock = true;
     else if (locks !== null && this.#haveFramesSeenLock) location.reload();
   }
 
@@ -179,8 +197,14 @@ export class FrameCluster<Member> {
     const { group, invite } = handle;
     const stores = this.#stores === null ? {} : { stores: this.#stores };
     const saved: SavedCluster = this.#saved ?? { group, invite, signaling: this.#signaling, members: {}, ...stores };
-    if ((saved.members[name] ?? handle.id) !== handle.id) this.#emptied.add(name);
-    this.#saved = { ...saved, members: { ...saved.members, [name]: handle.id } };
+    // Other tabs save the members that they run.
+    const stored = this.#init.slot.read();
+    const others = Object.entries(stored?.group === group ? stored.members : {}).filter(
+      ([each]) => !this.#emptied.has(each),
+    );
+    const members = { ...saved.members, ...Object.fromEntries(others) };
+    if (hostOf(members[name] ?? handle.id) !== hostOf(handle.id)) this.#emptied.add(name);
+    this.#saved = { ...saved, members: { ...members, [name]: handle.id } };
     const opened = { name, state: 'open', src: frame.src, handle } as const;
     const next = (each: Frame<Member>): Frame<Member> => (each.state === 'waiting' ? this.#opening(each.name) : each);
     this.#set(this.#frames.map((each) => (each === frame ? opened : next(each))));
@@ -226,8 +250,21 @@ export class FrameCluster<Member> {
   }
 
   add(): void {
-    const name = names[this.#frames.length];
+    const name = this.#freeName;
     if (name !== undefined) this.#set([...this.#frames, this.#opening(name)]);
+  }
+
+  /** Starts the members `here`, and stops those that run `elsewhere`, in other tabs. */
+  hold(here: readonly string[], elsewhere: readonly string[]): void {
+    if (this.#isResetting) return;
+    const frames = memberNames.flatMap((name) => {
+      if (elsewhere.includes(name)) return [];
+      return this.#frames.find((frame) => frame.name === name) ?? (here.includes(name) ? this.#opening(name) : []);
+    });
+    const isSame = frames.length === this.#frames.length && frames.every((frame) => this.#frames.includes(frame));
+    if (isSame && elsewhere.join() === this.#elsewhere.join()) return;
+    this.#elsewhere = elsewhere;
+    this.#set(frames);
   }
 
   /** Reloads the frames with BroadcastChannel links, for members that WebRTC does not connect. */

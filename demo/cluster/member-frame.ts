@@ -16,6 +16,13 @@ addEventListener('error', ({ error }: ErrorEvent) => {
   notify({ kind: 'failed', problem: explainFailure(error) });
 });
 
+// A member that moves here from another tab must have stopped there.
+if (store !== null) {
+  await new Promise((resolve, reject) => {
+    navigator.locks.request(`${store} frame`, () => new Promise(() => resolve(null))).catch(reject);
+  });
+}
+
 const database =
   store === null ? undefined : await openDatabase({ name: store, store: await openIndexedDbStore(store) });
 
@@ -53,9 +60,10 @@ function notify(detail: FrameMessage<unknown>): void {
 
 /** Gives the page access to this frame's open group, and to `member`. */
 export function handOver(
-  group: Pick<Group<unknown, never, unknown>, 'id' | 'memberId' | 'invite' | 'on' | 'close'>,
+  group: Pick<Group<unknown, never, unknown>, 'id' | 'memberId' | 'invite' | 'on' | 'close' | 'recover'>,
   member: unknown,
 ): void {
+  let isRecovering = false;
   const handle: FrameHandle<unknown> = {
     group: group.id,
     id: group.memberId,
@@ -65,11 +73,19 @@ export function handOver(
       group.close();
       if (database === undefined) await forgetGroup(group.id, tabOptions);
     },
+    async recover() {
+      isRecovering = true;
+      await group.recover({ acceptDataLoss: true }).finally(() => (isRecovering = false));
+      location.reload();
+    },
   };
   // For the developer console, and for tests.
   Object.assign(globalThis, { group });
   notify({ kind: 'opened', handle });
   group.on('stopped', ({ code, userMessage }) => {
-    if (code !== 'CLOSED') notify({ kind: 'failed', problem: userMessage });
+    // The group stops before its own recovery is persisted, and a reload would undo that.
+    if (isRecovering) return;
+    if (code === 'RECOVERED') location.reload();
+    else if (code !== 'CLOSED') notify({ kind: 'failed', problem: userMessage });
   });
 }

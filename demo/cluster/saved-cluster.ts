@@ -30,6 +30,8 @@ export interface ClusterSlot {
   readonly reset: Reset | null;
   /** Whether the visitor may have seen the cluster of another slot last. */
   readonly isOneOfSeveral: boolean;
+  /** Returns the cluster as it is saved now, perhaps by another tab. */
+  read(): SavedCluster | null;
   save(cluster: SavedCluster): void;
   /** Forgets the saved cluster, and remembers why. */
   clear(reset: Reset): void;
@@ -66,6 +68,18 @@ function readReset(key: string): Reset | null {
 const isReload = (): boolean =>
   performance.getEntriesByType('navigation').some((entry) => (entry as PerformanceNavigationTiming).type === 'reload');
 
+function recordAt(key: string): Pick<ClusterSlot, 'key' | 'read' | 'save' | 'clear'> {
+  return {
+    key,
+    read: () => read(key),
+    save: (cluster) => browserStorage.setItem(key, JSON.stringify(cluster)),
+    clear(why) {
+      browserStorage.setItem(resetKey(key), JSON.stringify(why));
+      browserStorage.removeItem(key);
+    },
+  };
+}
+
 /** Reads a slot whose lock is held. Resolves with null if another tab is using its cluster's stores. */
 async function openSlot(page: string, number: number): Promise<ClusterSlot | null> {
   const key = keyOf(page, number);
@@ -74,21 +88,17 @@ async function openSlot(page: string, number: number): Promise<ClusterSlot | nul
   const lastOfTab = tabStorage.getItem(lastSlotKey(page));
   const hasRunBefore = lastOfTab === null ? isReload() : lastOfTab === key;
   let reset = readReset(key);
-  const clear = (why: Reset): void => {
-    browserStorage.setItem(resetKey(key), JSON.stringify(why));
-    browserStorage.removeItem(key);
-  };
+  const record = recordAt(key);
   if (saved !== null) {
     // The visitor has seen the cluster that they asked for.
     if (reset?.cause === 'asked') reset = null;
   } else if (reset === null && (hasRunBefore || (await storesOfSlot(key)).length > 0)) {
     reset = { cause: 'record-lost', group: null };
-    clear(reset);
+    record.clear(reset);
   }
   const isOneOfSeveral = number > 1 || (browserStorage.getItem(lastSlotKey(page)) ?? key) !== key;
   for (const storage of [tabStorage, browserStorage]) storage.setItem(lastSlotKey(page), key);
-  const save = (cluster: SavedCluster): void => browserStorage.setItem(key, JSON.stringify(cluster));
-  return { key, saved, reset, isOneOfSeveral, save, clear };
+  return { ...record, saved, reset, isOneOfSeveral };
 }
 
 /** Holds the slot's lock until the page closes. Resolves with null if another page has it. */
@@ -122,11 +132,20 @@ export async function claimSlot(page: string): Promise<ClusterSlot> {
   return slot;
 }
 
-/** Claims the slot of an invite's cluster. Resolves with null if there is none, or if another page runs it. */
-export async function claimSlotOf(page: string, invite: string): Promise<ClusterSlot | null> {
+export interface FoundSlot {
+  readonly slot: ClusterSlot;
+  /** False if another page has claimed it. */
+  readonly isClaimed: boolean;
+}
+
+/** Finds the slot of an invite's cluster, and claims it if it is free. Resolves with null if there is none. */
+export async function findSlotOf(page: string, invite: string): Promise<FoundSlot | null> {
   for (let number = 1; number <= mostSlots; number++) {
-    const saved = read(keyOf(page, number));
-    if (saved !== null && invite.includes(saved.group)) return claim(page, number);
+    const record = recordAt(keyOf(page, number));
+    const saved = record.read();
+    if (saved === null || !invite.includes(saved.group)) continue;
+    const claimed = await claim(page, number);
+    return { slot: claimed ?? { ...record, saved, reset: null, isOneOfSeveral: false }, isClaimed: claimed !== null };
   }
   return null;
 }

@@ -20,7 +20,7 @@ function page(session: Session): ReactElement {
     case 'opening':
       return <p className="quiet">Starting…</p>;
     case 'cluster':
-      return <ClusterPage cluster={session.cluster} />;
+      return <ClusterPage cluster={session.cluster} tabs={session.tabs} />;
     case 'member':
       return <MemberPage key={session.member.group.memberId} member={session.member} />;
     case 'failed':

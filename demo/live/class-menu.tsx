@@ -45,7 +45,7 @@ export const ClassMenu: NamedExoticComponent<ClassMenuProps> = memo(function Cla
           Add a member
         </Button>
       )}
-      {/* Without an opener, the tab gets no copy of this one's `sessionStorage`, and so looks for its own store. */}
+      {/* Without an opener, the tab gets no copy of this one's `sessionStorage`, and so does not wait for its slot. */}
       <Button
         className={hasAccess === null || canPhonesJoin ? '' : 'primary'}
         isDisabled={group === null}
@@ -62,7 +62,7 @@ export const ClassMenu: NamedExoticComponent<ClassMenuProps> = memo(function Cla
             {({ close }) => (
               <>
                 <Heading slot="title">Join this class</Heading>
-                <ClassLink lacksWebRtc={lacksWebRtc} />
+                <ClassLink lacksWebRtc={lacksWebRtc} offersVotes={cluster !== undefined} />
                 <Button className="primary" autoFocus onPress={close}>
                   Close
                 </Button>
@@ -88,10 +88,20 @@ export const ClassMenu: NamedExoticComponent<ClassMenuProps> = memo(function Cla
   );
 });
 
-function ClassLink({ lacksWebRtc }: { readonly lacksWebRtc: boolean }): ReactElement {
-  const address = useLinkForOthers(location.href);
+interface ClassLinkProps {
+  readonly lacksWebRtc: boolean;
+  readonly offersVotes: boolean;
+}
+
+function ClassLink({ lacksWebRtc, offersVotes }: ClassLinkProps): ReactElement {
+  const found = useLinkForOthers(location.href);
+  const [mayVote, setMayVote] = useState(false);
   const [copied, setCopied] = useState('Copy the link');
-  if (address === null) return <p role="status">One moment…</p>;
+  if (found === null) return <p role="status">One moment…</p>;
+  const link = new URL(found);
+  if (mayVote) link.searchParams.set('voters', 'all');
+  else if (link.searchParams.has('voters')) link.searchParams.delete('voters');
+  const address = link.href;
   const copy = async (): Promise<void> => {
     try {
       await navigator.clipboard.writeText(address);
@@ -103,6 +113,24 @@ function ClassLink({ lacksWebRtc }: { readonly lacksWebRtc: boolean }): ReactEle
   return (
     <>
       <LinkCode address={address} title="Link to this class" lacksWebRtc={lacksWebRtc} isClass />
+      {offersVotes && (
+        <label className="phone-votes">
+          <input
+            type="checkbox"
+            checked={mayVote}
+            onChange={({ target }) => {
+              setMayVote(target.checked);
+              setCopied('Copy the link');
+            }}
+          />
+          <span>
+            Let phones vote{' '}
+            <small>
+              Those that use this code or link may become voters. A majority of the voters must then stay awake.
+            </small>
+          </span>
+        </label>
+      )}
       <Button onPress={() => void copy()}>{copied}</Button>{' '}
     </>
   );

@@ -1,13 +1,16 @@
 /** Explains why a cluster makes no progress, and offers the remedies. */
-import type { ReactElement, ReactNode } from 'react';
+import { type ReactElement, type ReactNode, useState } from 'react';
 import type { Picture } from '../../toolkit/trace/picture.ts';
 import { explainOrigin } from '../cluster/cluster-origin.ts';
-import type { Frame, FrameCluster } from '../cluster/frame-cluster.ts';
+import type { Frame, FrameCluster, FrameHandle } from '../cluster/frame-cluster.ts';
 import { isPartitioned, missingQuorum } from '../cluster/quorum.ts';
 import type { TraceCollector } from '../cluster/trace-collector.ts';
 import { useLinkFallback } from '../cluster/use-link-fallback.ts';
+import { memberNames } from '../cluster/member-names.ts';
 import { letterOf } from '../view/names.ts';
 import type { ClassMember } from './class-member.ts';
+import type { ClusterTabs } from './cluster-tabs.ts';
+import { sentenceFor } from './sentences.ts';
 import { demoSession } from './session.ts';
 
 const list = new Intl.ListFormat('en-GB');
@@ -26,13 +29,16 @@ function describeQuorum(picture: Picture): string | null {
 
 interface ClusterNoticeProps {
   readonly cluster: FrameCluster<ClassMember>;
+  readonly tabs: ClusterTabs;
+  readonly home: ClassMember | null;
   readonly frames: readonly Frame<ClassMember>[];
   readonly collector: TraceCollector | null;
   readonly picture: Picture;
 }
 
 /** For the page that runs the cluster. */
-export function ClusterNotice({ cluster, frames, collector, picture }: ClusterNoticeProps): ReactElement {
+export function ClusterNotice(props: ClusterNoticeProps): ReactElement {
+  const { cluster, tabs, home, frames, collector, picture } = props;
   const fallback = useLinkFallback(cluster, frames, collector);
   if (fallback !== null) return <Notice title="Still connecting" text={fallback} />;
   const failed = frames.find((frame) => frame.state === 'failed');
@@ -40,14 +46,38 @@ export function ClusterNotice({ cluster, frames, collector, picture }: ClusterNo
   const quorum = frames.some(({ state }) => state === 'opening') ? null : describeQuorum(picture);
   const reopen = (): void => {
     for (const name of down) cluster.reopen(name);
+    tabs.returnNow();
   };
+  const handle = frames
+    .flatMap((frame) => (frame.state === 'open' ? frame.handle : []))
+    .find(({ member }) => member === home);
+  const stopped = [...down, ...Object.keys(tabs.layout?.returns ?? {})].sort();
+  // The members of this browser can restart, which loses nothing.
+  const areVotesGone = missingQuorum(picture)?.absent.some((id) => memberNames.includes(id)) === false;
   return (
     <Notice title={failed ? `${failed.name} cannot run` : 'No majority'} text={failed?.problem ?? quorum}>
-      {down.length > 0 && <button onClick={reopen}>Bring back {list.format(down)}</button>}
+      {stopped.length > 0 && <button onClick={reopen}>Bring back {list.format(stopped)}</button>}
+      {stopped.length === 0 && areVotesGone && handle && <Recover handle={handle} />}
       <button title="Deletes this cluster and creates a new one" onClick={() => void cluster.startOver()}>
         Start over
       </button>
     </Notice>
+  );
+}
+
+function Recover({ handle }: { readonly handle: FrameHandle<ClassMember> }): ReactElement {
+  const [problem, setProblem] = useState<string | null>(null);
+  const recover = (): void => {
+    setProblem(null);
+    handle.recover().catch((error: unknown) => setProblem(sentenceFor(error)));
+  };
+  return (
+    <>
+      <p>
+        {problem ?? 'You can recover with the log in this browser. Commands that only the absent voters have are lost.'}
+      </p>
+      <button onClick={recover}>Recover</button>
+    </>
   );
 }
 

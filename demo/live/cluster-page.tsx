@@ -1,4 +1,4 @@
-/** The page of a visitor's own cluster, whose members run in its frames. Tabs and phones can join them. */
+/** The page of a visitor's own cluster, whose members run in the frames of her tabs. Phones can join them. */
 import { type ReactElement, useEffect, useState, useSyncExternalStore } from 'react';
 import type { FrameCluster } from '../cluster/frame-cluster.ts';
 import { MemberWindows } from '../cluster/member-windows.tsx';
@@ -8,7 +8,9 @@ import { Score } from './class-task.tsx';
 import { ClassView } from './class-view.tsx';
 import { Classroom } from './classroom.ts';
 import { ClusterNotice, OriginNotice } from './cluster-notice.tsx';
+import type { ClusterTabs } from './cluster-tabs.ts';
 import { CommandLine } from './command-line.tsx';
+import { TabsPanel } from './tabs-panel.tsx';
 
 type Cluster = FrameCluster<ClassMember>;
 
@@ -19,7 +21,12 @@ function homeOf(cluster: Cluster, classroom: Classroom | null): ClassMember | nu
   return (connected ?? handles[0])?.member ?? null;
 }
 
-export function ClusterPage({ cluster }: { readonly cluster: Cluster }): ReactElement {
+interface ClusterPageProps {
+  readonly cluster: Cluster;
+  readonly tabs: ClusterTabs;
+}
+
+export function ClusterPage({ cluster, tabs }: ClusterPageProps): ReactElement {
   const frames = useSyncExternalStore(cluster.subscribe, cluster.getFrames);
   const [classroom, setClassroom] = useState<Classroom | null>(null);
   const [writerName, setWriterName] = useState('A');
@@ -49,7 +56,8 @@ export function ClusterPage({ cluster }: { readonly cluster: Cluster }): ReactEl
         ),
         notice: (
           <>
-            <ClusterNotice {...{ cluster, frames, picture }} collector={classroom?.collector ?? null} />
+            {tabs.layout && <TabsPanel layout={tabs.layout} picture={picture} />}
+            <ClusterNotice {...{ cluster, tabs, frames, picture, home }} collector={classroom?.collector ?? null} />
             <OriginNotice cluster={cluster} />
           </>
         ),

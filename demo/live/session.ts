@@ -1,12 +1,12 @@
 /**
- * What the page takes part in: its own cluster of frames or, with somebody else's invite, a class in which the page
- * itself is a member. It is kept outside React, so that it survives unmounting.
+ * What the page takes part in: its browser's own cluster of frames or, with somebody else's invite, a class in which
+ * the page itself is a member. It is kept outside React, so that it survives unmounting.
  */
 import { forgetGroup, hasInvite, joinGroup } from 'flotilla';
 import { breakableLinks } from '../../toolkit/devtools/link-breaker.ts';
 import { FrameCluster } from '../cluster/frame-cluster.ts';
 import { probeLinks } from '../cluster/link-probe.ts';
-import { claimSlot, claimSlotOf } from '../cluster/saved-cluster.ts';
+import { claimSlot, findSlotOf, type FoundSlot } from '../cluster/saved-cluster.ts';
 import { timing } from '../cluster/timing.ts';
 import type { MemberName } from '../cluster/trace-channel.ts';
 import { tabStorage } from '../shared/page-storage.ts';
@@ -15,12 +15,13 @@ import { canStore, storageBlocked } from '../shared/start-problem.ts';
 import { userName } from '../shared/user-name.ts';
 import { ClassMember } from './class-member.ts';
 import { tabOptions, type DemoGroup, classOptions } from './class-presence.ts';
+import { claimTab, ClusterTabs, openTabs, tabLock } from './cluster-tabs.ts';
 import { notSecure, sentenceFor } from './sentences.ts';
 
 export type Session =
   | { readonly kind: 'opening' }
   | { readonly kind: 'failed'; readonly error: string }
-  | { readonly kind: 'cluster'; readonly cluster: FrameCluster<ClassMember> }
+  | { readonly kind: 'cluster'; readonly cluster: FrameCluster<ClassMember>; readonly tabs: ClusterTabs }
   | { readonly kind: 'member'; readonly member: ClassMember };
 
 /** Must be installed before the first link is created. */
@@ -51,7 +52,7 @@ function ownName(): MemberName {
 async function join(invite: string): Promise<Session> {
   // With `immediate`, the page shows how a newcomer waits.
   const options = { ...classOptions, ...tabOptions, timing, autopilot: { minVoters: 3 }, immediate: true };
-  // A visitor that leaves with a vote can cost the cluster its majority.
+  // A device that leaves with a vote can cost the cluster its majority, so it votes only if its link says so.
   const guest = new URLSearchParams(location.search).get('voters') !== 'all';
   const group = await joinGroup({ ...options, invite, guest });
   history.replaceState(null, '', group.invite);
@@ -62,15 +63,28 @@ async function openByAddress(): Promise<Session> {
   if (!isSecureContext) return { kind: 'failed', error: notSecure };
   if (!canStore()) return { kind: 'failed', error: storageBlocked };
   const { hash } = location;
-  const slot = await (hasInvite(hash) ? claimSlotOf('live', hash) : claimSlot('live'));
-  if (slot === null) return join(inviteAt(hash));
-  const cluster = new FrameCluster<ClassMember>({ page: 'member.html', slot, ...(await probeLinks()) });
+  const found = hasInvite(hash) ? await findSlotOf('live', hash) : { slot: await claimSlot('live'), isClaimed: true };
+  return (found && (await openCluster(found))) ?? join(inviteAt(location.hash));
+}
+
+/** Runs this tab's share of the browser's own cluster. Resolves with null if it can have no member of it. */
+async function openCluster({ slot, isClaimed }: FoundSlot): Promise<Session | null> {
+  const isRunning = (await openTabs(slot)).length > 0;
+  // A page of an earlier release does not hand its members over, and the stores of 0.6.0 cannot move.
+  if (!isClaimed && (!isRunning || slot.saved?.stores === undefined)) return null;
+  const own = await claimTab(slot);
+  if (own === null) {
+    history.replaceState(null, '', slot.saved?.invite);
+    return null;
+  }
+  const sharing = { lock: tabLock(slot, own), isRunning: isRunning && slot.saved?.stores !== undefined };
+  const cluster = new FrameCluster<ClassMember>({ page: 'member.html', slot, ...sharing, ...(await probeLinks()) });
   // The page's address is the invite, so that others can join with it.
   cluster.subscribe(() => {
     const invite = cluster.saved?.invite ?? location.hash;
     if (invite !== location.hash) history.replaceState(null, '', invite);
   });
-  return { kind: 'cluster', cluster };
+  return { kind: 'cluster', cluster, tabs: new ClusterTabs(cluster, slot, own, !isRunning) };
 }
 
 export const demoSession = {
