@@ -6,7 +6,7 @@
 import { isOnlyVoter, type MembershipStep } from '../../core/configuration.ts';
 import type { MembershipOptions, MembershipResult } from '../../core/membership-proposals.ts';
 import { nextConfiguration } from '../../core/next-configuration.ts';
-import type { Index, NodeId } from '../../core/types.ts';
+import type { Index } from '../../core/types.ts';
 import { MajorityCheck, type MajorityCheckInit } from './majority-check.ts';
 
 interface WaitingChange {
