@@ -38,7 +38,7 @@ import { inviteAt, signalingHere } from './signaling.ts';
 import { explainFailure } from './start-problem.ts';
 import { createTranslatableRoot } from './translatable-root.ts';
 import { userName } from './user-name.ts';
-import '../../src/sync/sync-status.css';
+import 'flotilla/sync-status.css';
 import './page.css';
 
 /** What the address of a group that this browser has begins with. */
