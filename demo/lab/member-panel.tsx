@@ -246,6 +246,7 @@ const Client = memo(function Client({ player, id }: { readonly player: Player; r
 const routine = new Set([
   'isLeaderOfTerm',
   'heartbeatCommit',
+  'knowsCommit',
   'holdsWhatWasCommitted',
   'isConfirmed',
   'isPossibleAcknowledgement',
