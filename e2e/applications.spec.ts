@@ -248,8 +248,11 @@ test("a scrolled phone shows each refused change to a board, and an undo keeps a
   await expect(refusals).toHaveCount(2);
   await expect(refusals.first()).toBeInViewport();
   const card = bob.getByRole('button', { name: 'Card 10', exact: true });
+  // A locator's click may scroll the page itself.
+  await bob.getByRole('button', { name: 'Discard', exact: true }).first().hover();
   const place = await card.boundingBox();
-  await bob.getByRole('button', { name: 'Discard', exact: true }).first().click();
+  await bob.mouse.down();
+  await bob.mouse.up();
   await expect(refusals).toHaveCount(1);
   expect(await card.boundingBox()).toEqual(place);
   await bob.getByRole('button', { name: 'Move anyway' }).click();
@@ -410,8 +413,9 @@ test('delayed changes of a hall destroy nothing, and a phone shows every refusal
   await seat(ann, 'T10').click();
   await seat(ann, 'T10').and(ann.locator('.own')).click();
   await expect(ann.getByRole('button', { name: 'Cancel booking' })).toBeInViewport();
+  await olga.getByRole('button', { name: 'Discard' }).click();
   await olga.getByRole('button', { name: 'Close the sale' }).dblclick();
-  await expect(syncStatus(olga)).not.toContainText('unsaved');
+  await expect(syncStatus(olga)).toContainText('All changes are saved');
   await expect(olga.getByRole('button', { name: 'Open the sale' })).toBeVisible();
 });
 
