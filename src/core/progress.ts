@@ -230,8 +230,9 @@ export class Progress {
     return commit > this.#sentCommit && this.#sentCommit < this.#next - 1;
   }
 
+  /** An earlier offer stays valid, although a later append may carry less (R28). */
   sentCommit(commit: Index): void {
-    this.#sentCommit = commit;
+    this.#sentCommit = Math.max(this.#sentCommit, commit);
   }
 
   /** Records an acknowledgement up to `index`. Returns whether it advanced the match index. */

@@ -52,6 +52,19 @@ describe('a commit offer', () => {
     expect(cluster.wire.map(({ to }) => to)).toEqual(['c']);
   });
 
+  test('R28 replaces the commit notification also if an append without an offer follows it', () => {
+    const cluster = group({}, requests('b'));
+    propose(cluster);
+    deliverTo(cluster, 'b');
+    // No offer is made while a membership change is pending.
+    cluster.change('a', 'learner d');
+    cluster.work('a');
+    expect(cluster.take(({ to }) => to === 'b').map(isOffer)).toEqual([false]);
+    deliverTo(cluster, 'a');
+    expect(['a', 'b'].map((name) => cluster.member(name).commands)).toEqual([['x'], ['x']]);
+    expect(cluster.wire.filter(({ to }) => to === 'b')).toEqual([]);
+  });
+
   test('R28 changes no message if nobody asks', () => {
     const messagesOf = (cluster: Cluster): Message[] => {
       for (const command of ['x', 'y']) cluster.replicate('a', command);
