@@ -36,7 +36,10 @@ export function checkSlowRelays(healed: LivenessGroup, commandOf: (bytes: number
   if (!untilExceptBacklog(group, hasCaughtUp, withinTimeouts * group.electionMs, undefined, [tab])) {
     group.fail('L12', `${tab.name} does not catch up`);
   }
-  for (const step of delaySteps.slice(0, 2 + (plan.seed % 3))) {
+  // Only a leader or a pre-vote measures the round trip (E21). Without Pre-Vote, a lost leader is replaced only if a
+  // round trip fits in the configured timeout.
+  const steps = group.limits.raft.preVote ? 2 + (plan.seed % 3) : 2;
+  for (const step of delaySteps.slice(0, steps)) {
     const delayMs = Math.ceil(step * group.limits.raft.electionTicks * group.tickMs);
     group.watcher.note(`the links between browsers take ${delayMs} ms`);
     for (const path of network.paths) {
