@@ -18,7 +18,8 @@ function isOwnSite({ record, options }: LocalGroup, siteHost: string | null): bo
 
 /** Predicts the check of `group.recover`. Only its server can recover a group with accounts. */
 function mayRecover({ group, record, replicas }: LocalGroup): boolean {
-  if (replicas.visible.isReadOnly || record.account !== undefined) return false;
+  const { isReadOnly, member } = replicas.visible;
+  if (isReadOnly || record.account !== undefined || member.policy.links.excludes(member.id)) return false;
   return group.me === null || group.me.role === 'owner';
 }
 

@@ -27,6 +27,19 @@ async function leaveAndRemove(hosted: boolean): Promise<void> {
 test('a user who leaves reads so in each tab, unlike a removed one', () => leaveAndRemove(false));
 test('she does so in a hosted group too', fullTier, () => leaveAndRemove(true));
 
+test('a removed user reads so again if she opens the group while nobody is online', async () => {
+  const club = await LinkClub.open();
+  const [ann, ben] = [club.tab(0), club.tab(1)];
+  await remove(club, ann, ben.user);
+  for (const member of club.cluster.members) await member.close();
+  await ben.load();
+  await club.cluster.advance(4000);
+  // The line has these words in place of the button for a recovery.
+  expect(ben.line).toContain('ask an owner');
+  await club.settle();
+  expect(reads(ben)).toBe(removed);
+});
+
 test('a user who has left and returned is told of her later removal', fullTier, async () => {
   const club = await LinkClub.open();
   const [ann, ben] = [club.tab(0), club.tab(1)];

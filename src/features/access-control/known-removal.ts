@@ -13,7 +13,7 @@ import type { ReplicaView } from './replica-view.ts';
 interface WatchedReplica {
   readonly device: HostId;
   readonly changes: ChangeSignal;
-  readonly member: Pick<Member<unknown, never, unknown>, 'id' | 'hasQuorum' | 'configuration'> & {
+  readonly member: Pick<Member<unknown, never, unknown>, 'id' | 'hasQuorum' | 'configuration' | 'exclusion'> & {
     status(): { readonly applied: number };
   };
   readonly table: Pick<AccessTable, 'wasRemoved'> | null;
@@ -28,20 +28,30 @@ const leaderWaitMs = 5000;
  * a later entry. A removed voter keeps running, because the group may need its vote (P17). A member outside the
  * configuration may have rejoined, and be replaying an earlier removal.
  */
-function isRemovedWithoutLeader(replica: WatchedReplica): boolean {
-  const { id, hasQuorum, configuration } = replica.member;
+function isRemovedWithoutLeader(replica: WatchedReplica, hasStoppedBefore: boolean): boolean {
+  const { id, hasQuorum, configuration, exclusion } = replica.member;
   if (hasQuorum || replica.table?.wasRemoved(replica.device) !== true) return false;
+  // An excluded member awaits the reports that M20 requires only once. No voter may be online to repeat them.
+  if (exclusion !== null && hasStoppedBefore) return true;
   if (!isMember(configuration, id) || votersOf(configuration).includes(id)) return false;
   // Until its demotion is committed, a former voter may still be needed.
   if (replica.member.status().applied < configuration.version) return false;
   return replica.tableAtLogEnd?.wasRemoved(replica.device) === true;
 }
 
-/** Calls `stop` whenever the member has known of its removal for `leaderWaitMs`. Runs until the group is closed. */
-export async function stopOnKnownRemoval(replica: WatchedReplica, stop: () => void): Promise<void> {
+/**
+ * Calls `stop` whenever the member has known of its removal for `leaderWaitMs`. Runs until the group is closed.
+ * @param hasStoppedBefore whether this browser has stopped as removed before the group was opened
+ */
+export async function stopOnKnownRemoval(
+  replica: WatchedReplica,
+  hasStoppedBefore: boolean,
+  stop: () => void,
+): Promise<void> {
   const { changes } = replica;
-  while (await changes.until(() => !changes.isClosed && isRemovedWithoutLeader(replica))) {
-    if (await changes.until(() => changes.isClosed || !isRemovedWithoutLeader(replica), leaderWaitMs)) continue;
+  const isRemoved = (): boolean => isRemovedWithoutLeader(replica, hasStoppedBefore);
+  while (await changes.until(() => !changes.isClosed && isRemoved())) {
+    if (await changes.until(() => changes.isClosed || !isRemoved(), leaderWaitMs)) continue;
     stop();
   }
 }

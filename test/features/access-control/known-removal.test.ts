@@ -9,21 +9,30 @@ import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 const id = `${'A'.repeat(22)}.IIIIIIIIIII` as NodeId;
 const others = bootstrapConfiguration([`${'B'.repeat(22)}.IIIIIIIIIII` as NodeId]);
 const learner: Configuration = { ...others, version: 5, learners: [id] };
-const removed = { configuration: learner, hasQuorum: false, applied: 6, isRemoved: true, isRemovedAtEnd: true };
+const removed = {
+  configuration: learner,
+  exclusion: null as 'removed' | null,
+  hasQuorum: false,
+  applied: 6,
+  isRemoved: true,
+  isRemovedAtEnd: true,
+  hasStoppedBefore: false,
+};
+const excluded = { configuration: others, exclusion: 'removed' } as const;
 
 async function isStopped(change: Partial<typeof removed>): Promise<boolean> {
-  const { configuration, hasQuorum, applied, isRemoved, isRemovedAtEnd } = { ...removed, ...change };
+  const { applied, isRemoved, isRemovedAtEnd, hasStoppedBefore, ...member } = { ...removed, ...change };
   const clock = new VirtualClock();
   const changes = new ChangeSignal(clock);
   const replica = {
     device: hostOf(id),
     changes,
-    member: { id, hasQuorum, configuration, status: () => ({ applied }) },
+    member: { id, ...member, status: () => ({ applied }) },
     table: { wasRemoved: () => isRemoved },
     tableAtLogEnd: { wasRemoved: () => isRemovedAtEnd },
   };
   let stops = 0;
-  const running = stopOnKnownRemoval(replica, () => stops++);
+  const running = stopOnKnownRemoval(replica, hasStoppedBefore, () => stops++);
   await new Promise(setImmediate);
   expect(stops).toBe(0);
   clock.pass(5000);
@@ -37,6 +46,10 @@ test('stops a learner that has applied its removal and finds no leader', async (
   expect(await isStopped({})).toBe(true);
 });
 
+test('stops an excluded member that has stopped before, although no voter reports', async () => {
+  expect(await isStopped({ ...excluded, hasStoppedBefore: true })).toBe(true);
+});
+
 test.each<[string, Partial<typeof removed>]>([
   ['has a leader', { hasQuorum: true }],
   ['has not applied the removal', { isRemoved: false }],
@@ -44,6 +57,8 @@ test.each<[string, Partial<typeof removed>]>([
   ['is a voter', { configuration: { ...learner, learners: [], voters: [id] } }],
   ['has an uncommitted configuration', { applied: 4 }],
   ['is outside the configuration', { configuration: others }],
+  ['has rejoined under a new id', { configuration: others, hasStoppedBefore: true }],
+  ['is excluded, and may still be needed (M20)', excluded],
 ])('does not stop a member that %s', async (_case, change) => {
   expect(await isStopped(change)).toBe(false);
 });
