@@ -61,10 +61,11 @@ for (const template of ['svelte', 'vue']) {
 
     const link = page.url();
     await test.step('a sign-out', async () => {
+      await page.getByLabel('Your name').fill('Cyd');
       await page.evaluate('signOutOfTemplate()');
-      await expect(page.locator('main')).toHaveText(/^\s*You have signed out\.\s*(Open again)?\s*$/, {
-        useInnerText: true,
-      });
+      await expect(statusOf(page)).toContainText('You have signed out.');
+      await expect(page.locator('main')).not.toContainText(/Ann|Ben|Cyd|seats free/);
+      await expect(page.getByLabel('Your name')).toHaveValue('');
     });
 
     await test.step('nobody is online, and a link is truncated', async () => {

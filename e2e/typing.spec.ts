@@ -117,8 +117,11 @@ for (const framework of ['react', 'vue', 'svelte']) {
   });
 }
 
-/** Replaces the React poll's script with code that defines `card`, `LiveTitle` and `DraftTitle`. */
-const fieldsOf = (code: string): Plugin => ({
+/**
+ * Replaces the React poll's script with code that defines `card`, `LiveTitle` and `DraftTitle`.
+ * @param more JSX to show after the fields
+ */
+const fieldsOf = (code: string, more = ''): Plugin => ({
   name: 'text-field-recipe',
   enforce: 'pre',
   load(id) {
@@ -129,14 +132,17 @@ const fieldsOf = (code: string): Plugin => ({
       import { createRoot } from 'react-dom/client';
       openFromUrl({ machine: card, signaling: 'ws://127.0.0.1:8787' }).then((group) =>
         createRoot(document.body.appendChild(document.createElement('div'))).render(
-          <GroupProvider group={group}><LiveTitle /><DraftTitle /></GroupProvider>));`;
+          <GroupProvider group={group}><LiveTitle /><DraftTitle />${more}</GroupProvider>));`;
   },
 });
 
 test("the recipe's fields keep their caret, and its draft survives a remote change and a reload @long", async ({
   cluster,
 }) => {
-  const recipe = fieldsOf(blockOf('docs/guides/recipes.md', 'tsx', 'function DraftTitle'));
+  const recipe = fieldsOf(
+    `import { showSyncStatus } from 'flotilla'; ${blockOf('docs/guides/recipes.md', 'tsx', 'function DraftTitle')}`,
+    '<div ref={(element) => showSyncStatus(trackSync(group), element)} />',
+  );
   const site = await serve(folderOf('react'), [recipe, instrumented(folderOf('react'))]);
   try {
     const group = await cluster({ members: 2, url: urlOf(site, '&guarded') });
@@ -157,6 +163,10 @@ test("the recipe's fields keep their caret, and its draft survives a remote chan
     await expect(live).toHaveValue('theirs');
     await draft.focus();
     await draft.blur();
+    // The blur does not overwrite a text that its user has not seen.
+    await b.read();
+    await expect(live).toHaveValue('theirs');
+    await b.page.getByRole('button', { name: 'Save mine' }).click();
     await expect(remote).toHaveValue(edited);
   } finally {
     await site.close();
