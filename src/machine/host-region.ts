@@ -2,8 +2,15 @@
 /* oxlint-disable no-restricted-globals -- this file never reads the clock */
 import { type GroupRegion, isRegionName } from './seal.ts';
 
-/** An engine reports no zone if it has no name for it, as Node does for `TZ=XYZ3`. */
-const reportedRegion = (): Partial<GroupRegion> => new Intl.DateTimeFormat().resolvedOptions();
+/**
+ * An engine reports no zone if it has no name for it, as Node does for `TZ=XYZ3`. An offset does not count as a name:
+ * for `TZ=GMT+3`, V8 reports `+03:00`, although its dates are three hours behind UTC.
+ */
+function reportedRegion(): Partial<GroupRegion> {
+  const reported: Partial<GroupRegion> = new Intl.DateTimeFormat().resolvedOptions();
+  const { timeZone = '', ...withoutZone } = reported;
+  return /^[+-]/.test(timeZone) ? withoutZone : reported;
+}
 
 function acceptedZone(timeZone = 'UTC'): string {
   try {

@@ -67,6 +67,11 @@ describe('C33 the region of a group', () => {
     expect(run(hour).state).toBe(0);
   });
 
+  test('is emulated if it is an offset, which a host may report with the wrong sign', () => {
+    vi.stubEnv('TZ', 'GMT+3');
+    expect(run(hour, { ...hostRegion(), timeZone: '+03:00' }).state).toBe(3);
+  });
+
   const noZone = { timeZone: 'Mars/Olympus' };
   const noLocale = { locale: 'zz-ZZ' };
   const caught = (read: () => unknown, handle: () => unknown) => () => {
