@@ -179,13 +179,11 @@ test('an unused import that Vite loads at once is also loaded at once with packa
   expect(await compare(withUnusedImport(''))).not.toContain('fastStart()');
 });
 
-test('packages stay with the entry if Vite loads lazy code at once', async () => {
-  expect(await compare(withUnusedImport("import { more } from 'shared/lazy.js'; more();"))).toMatch(
-    /Vite loads .*lazy\.js at once/,
-  );
+test('lazy code beside an unused import runs when it does without the plugin', async () => {
+  await compare(withUnusedImport("import { more } from 'shared/lazy.js'; more();"));
 });
 
-test('a CommonJS package stays with the entry if tree shaking drops its first import', async () => {
+test('a CommonJS package in its own file runs at its turn, although tree shaking drops an import of it', async () => {
   const notes = await compare({
     'm0.js': "import old from 'old'; import './unused.js'; import 'new'; import './own.js'; log(old);",
     'unused.js': `import 'old'; ${logging('unused')}`,
@@ -194,7 +192,7 @@ test('a CommonJS package stays with the entry if tree shaking drops its first im
     'node_modules/old/index.js': `module.exports = 1; ${logging('old')}`,
     'node_modules/new/index.js': `${logging('new')} export {};`,
   });
-  expect(notes).toMatch(/Vite does not run .*old.index\.js at its first import/);
+  expect(notes).toContain('assets/packages-');
 });
 
 test('a page with an asset, and with a package that lazy code shares, gets package files', async () => {

@@ -1,7 +1,7 @@
 /**
  * Runs CommonJS modules at their turn, for `package-chunks.ts`. Rolldown wraps each in a function, which its importer
  * calls. Within the entry's file, it moves that call in front of the importer's later imports. Across files it does
- * not, so these functions add the call. A wrapper runs its module only once.
+ * not, so these functions add each call where the trial build has it. A wrapper runs its module only once.
  */
 import { importPath, type RenderedChunk } from './build.ts';
 import { type ExecutionOrder, isStylesheet, type Obstacle } from './execution-order.ts';
@@ -18,11 +18,11 @@ export interface Call {
   readonly before: Placed;
 }
 
-/** Tells whether the code calls the wrapper outside any function. The suffix of its name differs between chunks. */
-const callsAtTopLevel = (code: string, wrapper: string): boolean =>
+/** Returns the line that calls the wrapper outside any function, or -1. Its name's suffix differs between chunks. */
+const lineOfCall = (code: string, wrapper: string): number =>
   code
     .split('\n')
-    .some((line) => /^(var |require_)/.test(line) && line.replaceAll(/\$\d+\(/g, '(').includes(`${wrapper}(`));
+    .findIndex((line) => /^(var |require_)/.test(line) && line.replaceAll(/\$\d+\(/g, '(').includes(`${wrapper}(`));
 
 function placesIn(chunks: readonly RenderedChunk[]): ReadonlyMap<string, Placed> {
   const placed = new Map<string, Placed>();
@@ -46,32 +46,42 @@ function inEntry(order: ExecutionOrder, placed: ReadonlyMap<string, Placed>): Re
 }
 
 /**
- * Returns those of `candidates` from the first import of a CommonJS module to the importer that runs first. Rolldown
- * takes the call of that importer, and moves it to the first of them.
+ * Returns the module in which a build without parts, which has `chunks`, first calls each CommonJS module, in the order
+ * of those calls.
  */
-function spanOfCall(id: string, order: ExecutionOrder, candidates: ReadonlySet<string>): string[] {
-  const ids = order.modules.map((module) => module.id);
-  const imports = (order.commonJsImports.get(id) ?? []).filter(({ importer }) => candidates.has(importer));
-  const end = ids.findIndex((each) => imports.some(({ importer }) => importer === each));
-  return ids.slice(imports[0]?.position, end + 1).filter((each) => candidates.has(each));
-}
-
-/**
- * Finds the CommonJS modules that a build without parts, which has `chunks`, calls in another place. For example, it
- * moves no call if tree shaking has dropped the first, whereas a part would move its own first call.
- */
-export function unexpectedCalls(order: ExecutionOrder, chunks: readonly RenderedChunk[]): Obstacle[] {
+export function firstCallers(order: ExecutionOrder, chunks: readonly RenderedChunk[]): ReadonlyMap<string, string> {
   const placed = placesIn(chunks);
-  const candidates = inEntry(order, placed);
-  return order.modules.flatMap(({ id }, position) => {
-    const definition = order.commonJsImports.has(id) ? placed.get(id) : undefined;
+  const candidates = [...inEntry(order, placed)];
+  const calls = [...order.commonJsImports.keys()].flatMap((id) => {
+    const definition = placed.get(id);
     const names = definition && wrapperIn(definition);
     if (!names) return [];
-    const caller = [...candidates].find((each) => {
+    const lines = candidates.map((each) => {
       const code = placed.get(each)?.code ?? '';
-      return callsAtTopLevel(code, names.name) && (!definition.chunk.isEntry || code.includes(`${names.wrapper}(`));
+      return !definition.chunk.isEntry || code.includes(`${names.wrapper}(`) ? lineOfCall(code, names.name) : -1;
     });
-    if (caller === undefined || caller === spanOfCall(id, order, candidates)[0]) return [];
+    const turn = lines.findIndex((line) => line !== -1);
+    const caller = candidates[turn];
+    return caller === undefined ? [] : { id, caller, turn, line: lines[turn] ?? 0 };
+  });
+  calls.sort((one, other) => one.turn - other.turn || one.line - other.line);
+  return new Map(calls.map(({ id, caller }) => [id, caller]));
+}
+
+/** Returns those of `candidates` that run at or after a position of the order. */
+const runningFrom = (position: number, { modules }: ExecutionOrder, candidates: ReadonlySet<string>): string[] =>
+  modules.slice(position).flatMap(({ id }) => (candidates.has(id) ? id : []));
+
+/**
+ * Finds the CommonJS modules that a build without parts, which has `chunks`, calls later than at their first import.
+ * A part could call them sooner, and a call can only be added.
+ */
+export function lateCalls(order: ExecutionOrder, chunks: readonly RenderedChunk[]): Obstacle[] {
+  const candidates = inEntry(order, placesIn(chunks));
+  return order.modules.flatMap(({ id }, position) => {
+    const caller = order.firstCallers.get(id);
+    const first = order.commonJsImports.get(id)?.find(({ importer }) => candidates.has(importer));
+    if (caller === undefined || (first && caller === runningFrom(first.position, order, candidates)[0])) return [];
     return { position, reason: `Vite does not run ${id} at its first import` };
   });
 }
@@ -80,25 +90,17 @@ export function unexpectedCalls(order: ExecutionOrder, chunks: readonly Rendered
 export function commonJsCalls(order: ExecutionOrder, chunks: readonly RenderedChunk[]): Call[] {
   const placed = placesIn(chunks);
   const candidates = inEntry(order, placed);
-  const ids = order.modules.map(({ id }) => id);
-  const codeOf = (id: string): string => placed.get(id)?.code ?? '';
-  const calls: (Call & { readonly turn: number; readonly definition: number })[] = [];
-  for (const id of order.commonJsImports.keys()) {
+  return [...order.firstCallers].flatMap(([id, caller]) => {
     const definition = placed.get(id);
     const names = definition && wrapperIn(definition);
-    const following = spanOfCall(id, order, candidates);
-    const importer = following.at(-1);
-    if (!names || definition.chunk.isEntry || importer === undefined) continue;
-    // Tree shaking may have dropped the import. Rolldown may have moved its call to a module before the importer.
-    if (!following.some((each) => callsAtTopLevel(codeOf(each), names.name))) continue;
-    const [next = importer] = following;
-    const before = placed.get(following.find((each) => codeOf(each) !== '' && !isStylesheet(each)) ?? importer);
-    if (next === importer || before === undefined) continue;
-    const call = { wrapper: names.wrapper, from: definition.chunk, before };
-    calls.push({ ...call, turn: ids.indexOf(next), definition: ids.indexOf(id) });
-  }
-  // Rolldown orders the calls in front of one module by their definitions.
-  return calls.sort((one, other) => one.turn - other.turn || one.definition - other.definition);
+    if (!names || definition.chunk.isEntry) return [];
+    const position = order.modules.findIndex((module) => module.id === caller);
+    const next = runningFrom(position, order, candidates).find(
+      (each) => placed.get(each)?.code !== '' && !isStylesheet(each),
+    );
+    const before = next === undefined ? undefined : placed.get(next);
+    return before === undefined ? [] : { wrapper: names.wrapper, from: definition.chunk, before };
+  });
 }
 
 const aliasOf = ({ from, wrapper }: Call): string => `${from.name.replaceAll('-', '_')}$${wrapper}`;

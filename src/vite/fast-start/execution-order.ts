@@ -38,6 +38,11 @@ export interface ExecutionOrder {
   readonly wrapped: ReadonlySet<string>;
   /** The modules of each file that runs before the entry's, in a build without parts. See `trial-build.ts`. */
   readonly hoisted: readonly (readonly string[])[];
+  /** The name of the file of each module that this build loads at once. */
+  readonly files: ReadonlyMap<string, string>;
+  /** The module that first calls each CommonJS module in that build, in the order of the calls. */
+  readonly firstCallers: ReadonlyMap<string, string>;
+  readonly hasTopLevelAwait: boolean;
   readonly obstacle: Obstacle | null;
 }
 
@@ -127,5 +132,7 @@ export function executionOrder(graph: ModuleGraph, entry: ModuleInfo, all: reado
   // With one anywhere, Rolldown runs the modules that lazy code shares first. And a waiting file holds up no sibling.
   const waiting = all.find((module) => !isCommonJs(module) && awaitsAtTopLevel(graph, module));
   if (waiting !== undefined) obstacles.push({ position: 0, reason: `${waiting.id} has a top-level \`await\`` });
-  return { modules, commonJsImports, wrapped, hoisted: [], obstacle: firstObstacle(obstacles) };
+  const untried = { hoisted: [], files: new Map(), firstCallers: new Map() };
+  const hasTopLevelAwait = waiting !== undefined;
+  return { modules, commonJsImports, wrapped, ...untried, hasTopLevelAwait, obstacle: firstObstacle(obstacles) };
 }

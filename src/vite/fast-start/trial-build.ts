@@ -6,7 +6,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { BuildContext, RenderedChunk } from './build.ts';
-import { unexpectedCalls } from './commonjs-calls.ts';
+import { firstCallers, lateCalls } from './commonjs-calls.ts';
 import { type ExecutionOrder, firstObstacle, type ModuleGraph, type Obstacle } from './execution-order.ts';
 
 export interface InputOptions {
@@ -99,8 +99,10 @@ export async function withTrialBuild(
   try {
     const chunks = initialChunks(await trialBuild(context, options, root));
     const hoisted = chunks.filter(({ isEntry }) => !isEntry).map(({ modules }) => Object.keys(modules));
-    const obstacles = [...hoistedLazyModules(order, hoisted), ...unexpectedCalls({ ...order, hoisted }, chunks)];
-    return { ...order, hoisted, obstacle: firstObstacle([order.obstacle, ...obstacles]) };
+    const files = new Map(chunks.flatMap(({ name, modules }) => Object.keys(modules).map((id) => [id, name] as const)));
+    const observed = { ...order, hoisted, files, firstCallers: firstCallers({ ...order, hoisted }, chunks) };
+    const obstacles = [...hoistedLazyModules(order, hoisted), ...lateCalls(observed, chunks)];
+    return { ...observed, obstacle: firstObstacle([order.obstacle, ...obstacles]) };
   } catch (error) {
     return { ...order, obstacle: { position: 0, reason: `a trial build has failed with "${String(error)}"` } };
   }
