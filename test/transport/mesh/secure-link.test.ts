@@ -177,7 +177,9 @@ describe('N9 a host of another release', () => {
     ['Enter', null],
     ['Enter', group],
   ] as const)('is not believed if it sends a refusal instead of its %s, for the group %s', async (kind, refused) => {
-    const refuse = change(kind, () => ({ kind: 'Refuse', group: refused, reason: 'version', detail: '' }));
+    const forged = (): LinkMessage => ({ kind: 'Refuse', group: refused, reason: 'version', detail: '' });
+    // Its own refusal of our Enter can overtake its Enter.
+    const refuse: Tamper = (sent, lane) => change('Refuse', forged)(change(kind, forged)(sent, lane) ?? sent, lane);
     const end = await refusal(wireMinor + 2, host(cast.mallory, cast.other), {}, refuse);
     expect([end.reasons[0], end.mismatches]).toEqual(['them version', []]);
   });
