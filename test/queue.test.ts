@@ -1,14 +1,14 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Queue } from '../src/queue.ts';
 
-test('a Queue behaves like an array for any sequence of `push`, `shift` and `cut`', () => {
+test('a Queue behaves like an array for any sequence of `push`, `shift` and `cut`', async () => {
   const step = fc.oneof(
     fc.record({ push: fc.integer({ min: 1, max: 200 }) }),
     fc.record({ shift: fc.integer({ min: 1, max: 200 }) }),
     fc.record({ cut: fc.nat(300) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
       const queue = new Queue<number>();
       const model: number[] = [];

@@ -1,6 +1,6 @@
 /** Property tests use a fixed seed, so every run has the same cases. Set `FC_SEED` to use another seed. */
 import { IDBFactory } from 'fake-indexeddb';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, afterEach, vi } from 'vitest';
 import { releaseCrypto } from './seeded-crypto.ts';
 

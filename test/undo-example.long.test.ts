@@ -3,7 +3,7 @@
  *
  * @module-tag full
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { RaftError } from 'flotilla';
 import { type Fault, openCluster } from 'flotilla/testing';
 import { assert, expect, onTestFinished, test } from 'vitest';
@@ -40,7 +40,7 @@ test.for([1, 2, 3, 4])('one user undoes and redoes as in a local editor, seed %i
   const versions = [['', '']];
   let position = 0;
   let outage: Fault | null = null;
-  for (const [i, next] of fc.sample(action, { seed, numRuns: 100 }).entries()) {
+  for (const [i, next] of (await fc.sample(action, { seed, numRuns: 100 })).entries()) {
     if (next === 'wait') await cluster.advance(3000);
     else if (next === 'network') {
       await outage?.undo();
@@ -66,7 +66,7 @@ test.for([1, 2, 3, 4, 5, 6])(
     const { cluster, ann, bob } = await open();
     const bobs = ['', ''];
     let outage: Fault | null = null;
-    for (const [i, next] of fc.sample(action, { seed, numRuns: 60 }).entries()) {
+    for (const [i, next] of (await fc.sample(action, { seed, numRuns: 60 })).entries()) {
       if (next === 'network') {
         await outage?.undo();
         outage = outage ? null : await ann.member.offline();

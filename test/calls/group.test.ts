@@ -1,5 +1,5 @@
 /** Every call on an open group, with arbitrary arguments: before, while and after it is closed. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { Host } from '../../src/host/host.ts';
 import { Browsers, sayings } from '../features/access-control/browsers.ts';
@@ -68,7 +68,7 @@ describe.each(names)('%s', (name) => {
       .constantFrom(...calls)
       .chain(([method, { right }]) => fc.tuple(fc.constant(method), argumentsLike(right)));
     await fc.assert(
-      fc.asyncProperty(any, async ([method, chosen]) => {
+      fc.property(any, async ([method, chosen]) => {
         const { right = [], isAsync = false } = subject.calls[method] ?? {};
         judge.call(method, () => call(subject, method, given(right, chosen)), isAsync);
         await tabs.pass(1);

@@ -2,7 +2,7 @@
  * Calls with wrong or malicious arguments. Every public call must end with a result or a `RaftError`, either thrown or
  * as a rejected promise. Only errors that the caller's own functions throw pass through unchanged.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, vi } from 'vitest';
 import { RaftError } from '../../src/errors.ts';
 import { cases } from '../cases.ts';
@@ -260,7 +260,7 @@ export async function judgeCall(
   const valid = right.map((): Argument => 'right');
   const examples = [valid, ...withOneOdd(right, unreadable)].map((chosen): [Argument[]] => [chosen]);
   await fc.assert(
-    fc.asyncProperty(argumentsLike(right), async (chosen) => {
+    fc.property(argumentsLike(right), async (chosen) => {
       judge.call(name, () => method?.apply(object, given(right, chosen)), isAsync);
       await vi.waitUntil(() => judge.open === 0, { timeout: 20_000, interval: 1 });
       expect(judge.takeFaults()).toEqual([]);

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, posix } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { shellComments } from '../../scripts/shared/shell-comments.ts';
 import { findLibrary, listExamples, packLibrary } from '../../toolkit/bin/create/library.ts';
@@ -202,9 +202,9 @@ test('folders whose names are not Latin or too long do not share a Worker', () =
   expect(new Set(folders.map((folder) => projectName(folder, []))).size).toBe(folders.length);
 });
 
-test('every folder gives a name that npm and Cloudflare accept', () => {
+test('every folder gives a name that npm and Cloudflare accept', async () => {
   const folders = fc.oneof(fc.string({ unit: 'binary' }), fc.string({ maxLength: 200, size: 'max' }));
-  fc.assert(
+  await fc.assert(
     fc.property(folders, (folder) => {
       expect(projectName(folder, [])).toMatch(/^[a-z\d]([a-z\d-]{0,52}[a-z\d])?$/);
     }),

@@ -1,5 +1,5 @@
 /** Configuration transitions (rules M3, M4, M6, M7, M10, M18, M19), modelled on etcd-io/raft `confchange/testdata`. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   configurationFault,
@@ -305,8 +305,8 @@ function allMeet(one: Configuration, other: Configuration): boolean {
 }
 
 describe('after any sequence of membership changes', () => {
-  test('M7 every configuration is well-formed, and has a voter', () => {
-    fc.assert(
+  test('M7 every configuration is well-formed, and has a voter', async () => {
+    await fc.assert(
       fc.property(someChanges, (changes) => {
         for (const configuration of history(changes)) {
           expect(configurationFault(configuration)).toBeNull();
@@ -324,8 +324,8 @@ describe('after any sequence of membership changes', () => {
     );
   });
 
-  test('M3 M4 every quorum before a change intersects every quorum after it', () => {
-    fc.assert(
+  test('M3 M4 every quorum before a change intersects every quorum after it', async () => {
+    await fc.assert(
       fc.property(someChanges, (changes) => {
         const all = history(changes);
         for (const [i, after] of all.slice(1).entries()) {
@@ -337,8 +337,8 @@ describe('after any sequence of membership changes', () => {
     );
   });
 
-  test('M18 a read-only member is never a voter in the next configuration', () => {
-    fc.assert(
+  test('M18 a read-only member is never a voter in the next configuration', async () => {
+    await fc.assert(
       fc.property(someChanges, (changes) => {
         const all = history(changes);
         for (const [i, after] of all.slice(1).entries()) {
@@ -349,8 +349,8 @@ describe('after any sequence of membership changes', () => {
     );
   });
 
-  test('M10 every former member is still a member or is listed in `removed`', () => {
-    fc.assert(
+  test('M10 every former member is still a member or is listed in `removed`', async () => {
+    await fc.assert(
       fc.property(someChanges, (changes) => {
         const ever = new Set<NodeId>();
         for (const configuration of history(changes)) {
@@ -362,8 +362,8 @@ describe('after any sequence of membership changes', () => {
     );
   });
 
-  test('M3 a joint change, and the same steps one by one, end in the same configuration', () => {
-    fc.assert(
+  test('M3 a joint change, and the same steps one by one, end in the same configuration', async () => {
+    await fc.assert(
       fc.property(someChanges, someSteps, (changes, list) => {
         const start = history(changes)
           .filter((configuration) => !isJoint(configuration))
@@ -394,11 +394,11 @@ test('M4 the quorum intersection check fails for a direct change from three vote
 });
 
 describe('the encoding of a configuration entry', () => {
-  test('round-trips with arbitrary ids, and takes its version from the entry index', () => {
+  test('round-trips with arbitrary ids, and takes its version from the entry index', async () => {
     const someId = fc
       .oneof(fc.string({ unit: 'binary', maxLength: 8 }), fc.constantFrom('', '"', '%41', '\u{1F600}', '\uD800'))
       .map(node);
-    fc.assert(
+    await fc.assert(
       fc.property(someChanges, fc.uniqueArray(someId, { minLength: 1 }), fc.nat(), (changes, ids, version) => {
         for (const configuration of [...history(changes), bootstrapConfiguration(ids)]) {
           const data = encodeConfiguration(configuration);
@@ -449,10 +449,10 @@ describe('the encoding of a configuration entry', () => {
     expect(decodeConfiguration(bytes(JSON.stringify({ ...fields, ...wrong })), 1)).toBeNull();
   });
 
-  test('decodes random bytes to null, and corrupted bytes to null or a well-formed configuration', () => {
+  test('decodes random bytes to null, and corrupted bytes to null or a well-formed configuration', async () => {
     const whole = encodeConfiguration(demandChange(founded('a b c', 'learner d'), joint(steps('voter d, remove a'))));
     const someDamage = fc.record({ at: fc.nat(whole.length - 1), byte: fc.nat(255) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), fc.array(someDamage, { maxLength: 3 }), (noise, damage) => {
         expect(decodeConfiguration(noise, 1)).toBeNull();
         const damaged = Uint8Array.from(whole);

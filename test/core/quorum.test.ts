@@ -1,7 +1,7 @@
 /**
  * Quorum arithmetic (rules R9, M4), checked by brute force and with tables modelled on etcd-io/raft `quorum/testdata`.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   type Electorate,
@@ -70,8 +70,8 @@ describe('R9 the index that a majority has reached', () => {
     expect(quorumIndex(electorate(''), () => 3)).toBe(Number.POSITIVE_INFINITY);
   });
 
-  test('equals the result of a brute-force search', () => {
-    fc.assert(
+  test('equals the result of a brute-force search', async () => {
+    await fc.assert(
       fc.property(someElectorate, fc.array(fc.nat(5), { minLength: 6, maxLength: 6 }), (group, indexes) => {
         const reached = (id: NodeId): number => indexes[names.indexOf(id)] ?? 0;
         const best = Math.max(...quorums(group).map((quorum) => Math.min(...quorum.map(reached))));
@@ -120,9 +120,9 @@ describe('an election', () => {
     },
   );
 
-  test('is won when a quorum has granted its vote, lost when no quorum is possible, and otherwise pending', () => {
+  test('is won when a quorum has granted its vote, lost when no quorum is possible, and otherwise pending', async () => {
     const answers = fc.array(fc.constantFrom(true, false, undefined), { minLength: 6, maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(someElectorate, answers, (group, given) => {
         const votes: Map<NodeId, boolean> = new Map();
         names.forEach((id, i) => {
@@ -138,8 +138,8 @@ describe('an election', () => {
   });
 });
 
-test('a quorum is a majority of each half of a joint configuration', () => {
-  fc.assert(
+test('a quorum is a majority of each half of a joint configuration', async () => {
+  await fc.assert(
     fc.property(someElectorate, fc.subarray(names), (group, there) => {
       const isOne = quorums(group).some((quorum) => quorum.every((id) => there.includes(id)));
       expect(isQuorum(group, (id) => there.includes(id))).toBe(isOne);
@@ -147,8 +147,8 @@ test('a quorum is a majority of each half of a joint configuration', () => {
   );
 });
 
-test('any two quorums of one configuration intersect', () => {
-  fc.assert(
+test('any two quorums of one configuration intersect', async () => {
+  await fc.assert(
     fc.property(someElectorate, (group) => {
       const all = quorums(group);
       for (const one of all) for (const other of all) expect(one.some((id) => other.includes(id))).toBe(true);
@@ -167,8 +167,8 @@ test.each([
   [7, 4],
 ])('a majority of %i is %i', (count, needed) => expect(majority(count)).toBe(needed));
 
-test('M4 the shortfall is the fewest voters that complete a quorum, also in a joint configuration', () => {
-  fc.assert(
+test('M4 the shortfall is the fewest voters that complete a quorum, also in a joint configuration', async () => {
+  await fc.assert(
     fc.property(someElectorate, fc.subarray(names), (some, online) => {
       const fewest = Math.min(...quorums(some).map((set) => set.filter((id) => !online.includes(id)).length));
       expect(quorumShortfall(some, (id) => online.includes(id))).toBe(fewest);

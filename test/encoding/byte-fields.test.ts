@@ -1,13 +1,13 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteReader, ByteWriter } from '../../src/encoding/byte-fields.ts';
 
 const isShort = (text: string): text is string => text.length <= 200;
 const latin = fc.string({ unit: fc.nat(255).map((code) => String.fromCharCode(code)), maxLength: 200 });
 
-test('ByteReader reads back the integers, strings and bytes that ByteWriter wrote', () => {
+test('ByteReader reads back the integers, strings and bytes that ByteWriter wrote', async () => {
   const writer = new ByteWriter();
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.maxSafeNat()),
       latin,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { fromBase64Url, toBase64Url } from '../../src/encoding/base64url.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
@@ -10,7 +10,7 @@ test('CRC-32C returns the values of RFC 3720, appendix B.4', () => {
   expect(crc32c(new TextEncoder().encode('123456789'))).toBe(0xe3069283);
 });
 
-test('CRC-32C matches a bitwise reference, in one pass or incrementally, at any alignment', () => {
+test('CRC-32C matches a bitwise reference, in one pass or incrementally, at any alignment', async () => {
   const bitByBit = (bytes: Uint8Array): number => {
     let crc = 0xffffffff;
     for (const byte of bytes) {
@@ -19,7 +19,7 @@ test('CRC-32C matches a bitwise reference, in one pass or incrementally, at any 
     }
     return ~crc >>> 0;
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 70 }), fc.nat(70), fc.nat(70), (bytes, one, other) => {
       const from = Math.min(one, other);
       const to = Math.max(one, other);
@@ -40,8 +40,8 @@ test('CRC-32C detects every single flipped bit', () => {
   }
 });
 
-test('base64url restores every sequence of bytes, and uses only characters that are safe in URLs', () => {
-  fc.assert(
+test('base64url restores every sequence of bytes, and uses only characters that are safe in URLs', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
       const text = toBase64Url(bytes);
       expect(text).toMatch(/^[\w-]*$/);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decode, encode } from '../../src/encoding/msgpack.ts';
 import { Table } from '../../src/encoding/immutable-sorted-map.ts';
@@ -11,9 +11,9 @@ const aKey = fc.oneof(
   fc.constantFrom('a', 'b', 'ä', '\u{1f600}', 'ﬀ', '__proto__'),
 );
 
-test('a Table is immutable and sorted by key, and its page layout does not depend on the order of operations', () => {
+test('a Table is immutable and sorted by key, and its page layout does not depend on the order of operations', async () => {
   const step = fc.record({ key: aKey, value: fc.option(fc.nat(), { nil: undefined }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 300 }), aKey, (steps, from) => {
       let table = new Table<string, number>();
       const model = new Map<string, number>();

@@ -1,5 +1,5 @@
 import { encode as reference } from '@msgpack/msgpack';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decode, encode } from '../../src/encoding/msgpack.ts';
 
@@ -14,13 +14,13 @@ const value = fc.oneof(
 );
 
 describe('decoding', () => {
-  test('returns what was encoded', () => {
-    fc.assert(
+  test('returns what was encoded', async () => {
+    await fc.assert(
       fc.property(value, (given) => {
         expect(reference(decode(encode(given)))).toEqual(reference(given));
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(json, (given) => {
         expect(JSON.stringify(decode(encode(given)))).toBe(JSON.stringify(given));
       }),
@@ -39,8 +39,8 @@ describe('decoding', () => {
     );
   });
 
-  test('rejects truncated input and trailing bytes', () => {
-    fc.assert(
+  test('rejects truncated input and trailing bytes', async () => {
+    await fc.assert(
       fc.property(value, (given) => {
         const bytes = encode(given);
         const cut = bytes.byteLength - 1 - Math.floor(bytes.byteLength / 3);
@@ -73,8 +73,8 @@ describe('decoding', () => {
     expect(() => decode(bytes)).toThrow('nested too deep');
   });
 
-  test('throws only Error instances for random bytes', () => {
-    fc.assert(
+  test('throws only Error instances for random bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         try {
           decode(bytes);

@@ -1,5 +1,5 @@
 /** What a malicious host with a read-only invite can do with the messages that learners may send. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Message } from '../../src/core/types.ts';
 import { GroupLinks } from '../../src/host/group-links.ts';
@@ -82,7 +82,7 @@ test("M18 no message of a reader raises a member's term or stops a member", asyn
   const { tabs, groups } = scene;
   const before = termsOf(scene);
   let proposed = 0;
-  for (const batch of fc.sample(fc.array(saying, { minLength: 1, maxLength: 40 }), 50)) {
+  for (const batch of await fc.sample(fc.array(saying, { minLength: 1, maxLength: 40 }), { numRuns: 50 })) {
     for (const body of batch) say(scene, body);
     await tabs.pass(20);
     const group = groups[proposed % groups.length];

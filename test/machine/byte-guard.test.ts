@@ -1,5 +1,5 @@
 /** C37: writes to the byte arrays of a state, by the rules and by other code. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Table } from '../../src/encoding/immutable-sorted-map.ts';
 import { canonical, holdsBytes } from '../../src/machine/plain-data.ts';
@@ -69,7 +69,7 @@ const mischief = {
   transfer: ({ buffer }: Uint8Array) => void structuredClone(buffer, { transfer: [buffer as ArrayBuffer] }),
 };
 
-test('C37 only copies that commands return change the bytes, whatever the rules and the page write', () => {
+test('C37 only copies that commands return change the bytes, whatever the rules and the page write', async () => {
   collectWarnings();
   const step = fc.record({
     op: fc.constantFrom('copy', 'read', 'write', 'write and throw', 'store'),
@@ -114,7 +114,7 @@ test('C37 only copies that commands return change the bytes, whatever the rules 
     log.run({ op: 'read', place: 0, at: 0 });
     expect(contentOf(log.state)).toEqual(model);
   });
-  fc.assert(property, { seed: 144, numRuns: 150 });
+  await fc.assert(property, { seed: 144, numRuns: 150 });
 });
 
 describe('the rules of a sealed group', () => {
@@ -216,7 +216,7 @@ describe('a page', () => {
   });
 });
 
-test('a long array knows whether it has bytes, after any change', () => {
+test('a long array knows whether it has bytes, after any change', async () => {
   const element = fc.oneof({ weight: 60, arbitrary: fc.nat() }, fc.constant(Uint8Array.of(1)), fc.constant([[]]));
   const splices = fc.array(fc.tuple(fc.nat(99), fc.nat(20), fc.array(element)));
   const property = fc.property(fc.array(element, { minLength: 100 }), splices, (start, changes) => {
@@ -226,5 +226,5 @@ test('a long array knows whether it has bytes, after any change', () => {
       expect(holdsBytes(list)).toBe(list.some((part) => part instanceof Uint8Array));
     }
   });
-  fc.assert(property, { seed: 144 });
+  await fc.assert(property, { seed: 144 });
 });

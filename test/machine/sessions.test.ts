@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Entry, NodeId } from '../../src/core/types.ts';
 import { openedAt, type SessionId, sessionId } from '../../src/machine/log-command.ts';
@@ -175,7 +175,7 @@ describe('C3 sessions', () => {
     }
   });
 
-  test('never let a command take effect twice, for any order of duplicates', () => {
+  test('never let a command take effect twice, for any order of duplicates', async () => {
     const places = fc.array(
       fc.record({
         session: fc.integer({ min: 0, max: 4 }),
@@ -184,7 +184,7 @@ describe('C3 sessions', () => {
       }),
       { maxLength: 60 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(places, fc.integer({ min: 1, max: 3 }), (calls, most) => {
         const sessions = new Sessions({ ...limits, silentEntries: 3, sessions: most });
         const done = new Set<string>();

@@ -1,5 +1,5 @@
 /** Large states are encoded and decoded in sections, so that each step takes little time. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encode } from '../../src/encoding/msgpack.ts';
 import { Table } from '../../src/encoding/immutable-sorted-map.ts';
@@ -29,8 +29,8 @@ const { value: aValue } = fc.letrec((tie) => ({
   ),
 }));
 
-test('any state round-trips through sections to identical bytes', () => {
-  fc.assert(
+test('any state round-trips through sections to identical bytes', async () => {
+  await fc.assert(
     fc.property(aValue, (value) => {
       const state = canonical(value);
       const restored = read(sectionsOf(state));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { canonical } from '../../src/machine/plain-data.ts';
 import { differenceOf } from '../../src/machine/plain-difference.ts';
@@ -37,8 +37,8 @@ const plain = fc.letrec((tie) => ({
   ),
 })).value;
 
-test('C7 a state restored from a snapshot has the same digest', () => {
-  fc.assert(
+test('C7 a state restored from a snapshot has the same digest', async () => {
+  await fc.assert(
     fc.property(plain, (state) => {
       const reader = new StateReader();
       for (const section of sectionsOf(canonical(state))) reader.add(section);
@@ -47,8 +47,8 @@ test('C7 a state restored from a snapshot has the same digest', () => {
   );
 });
 
-test('C7 two states have the same digest exactly when they are equal', () => {
-  fc.assert(
+test('C7 two states have the same digest exactly when they are equal', async () => {
+  await fc.assert(
     fc.property(plain, plain, (one, other) => {
       const a = canonical(one);
       const b = canonical(other);

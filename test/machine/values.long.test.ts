@@ -15,7 +15,7 @@ import { encodeCommand } from '../../src/machine/log-command.ts';
 import { type EntryEffect, ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { splitIntoChunks, SectionReader } from '../../src/machine/snapshot-stream.ts';
 import { commandEntry } from './log.ts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Any sequence of UTF-16 code units, including lone surrogates and byte order marks. */
 const text = fc
@@ -114,8 +114,8 @@ const keep = defineMachine({
 });
 
 describe('canonical', () => {
-  test('passes plain data unchanged, in commands, states, results and snapshots', () => {
-    fc.assert(
+  test('passes plain data unchanged, in commands, states, results and snapshots', async () => {
+    await fc.assert(
       fc.property(plain, plain, fc.integer({ min: 1, max: 1000 }), (one, other, partBytes) => {
         const live = new ReplicatedMachine(keep);
         const effects = [one, other].map((value, i) => live.apply(commandEntry(keep, value, { index: i + 1 })));
@@ -129,10 +129,10 @@ describe('canonical', () => {
     );
   });
 
-  test('either refuses a machine output or returns a value that survives a snapshot unchanged', () => {
+  test('either refuses a machine output or returns a value that survives a snapshot unchanged', async () => {
     let accepted = 0;
     let refused = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(anything, (made) => {
         const machine = defineMachine<unknown, number, unknown>({
           name: 'making',
@@ -322,8 +322,8 @@ describe('values that could make members diverge', () => {
   });
 });
 
-test('`canonical` preserves plain values and their encoded bytes', () => {
-  fc.assert(
+test('`canonical` preserves plain values and their encoded bytes', async () => {
+  await fc.assert(
     fc.property(plain, (value) => {
       expectSame(canonical(value), value);
       expect(encode(canonical(value))).toEqual(encode(value));

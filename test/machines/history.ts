@@ -1,7 +1,7 @@
 /**
  * Runs a built-in machine and a simple reference model side by side, restoring the machine from snapshots in between.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import type { Entry, NodeId } from '../../src/core/types.ts';
 import { checkMachine } from '../../src/machines/check-machine.ts';
@@ -37,13 +37,13 @@ interface Step<Command> {
 
 const proposers = ['alice', 'bob', 'carol'] as NodeId[];
 
-export function agreesWithModel<State, Command, Result>(
+export async function agreesWithModel<State, Command, Result>(
   machine: MachineDefinition<State, Command, Result>,
   command: fc.Arbitrary<Command>,
   newModel: () => Model<State, Command, Result>,
   runs = 100,
   isSealed = false,
-): void {
+): Promise<void> {
   const step: fc.Arbitrary<Step<Command>> = fc.record({
     command,
     proposer: fc.constantFrom(...proposers),
@@ -53,10 +53,10 @@ export function agreesWithModel<State, Command, Result>(
   const property = fc.property(fc.array(step, { maxLength: 80 }), (steps) =>
     follow(machine, newModel(), steps, isSealed),
   );
-  fc.assert(property, { numRuns: runs });
+  await fc.assert(property, { numRuns: runs });
   // Some random commands are never applied, which causes a warning.
   collectWarnings();
-  for (const commands of fc.sample(fc.array(command, { minLength: 1, maxLength: 40 }), 5)) {
+  for (const commands of await fc.sample(fc.array(command, { minLength: 1, maxLength: 40 }), { numRuns: 5 })) {
     expect(checkMachine(machine, commands).divergences).toEqual([]);
   }
 }

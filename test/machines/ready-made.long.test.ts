@@ -1,5 +1,5 @@
 /** Tests the built-in machines against simple reference models. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { chat, type ChatMessage, messagesAfter } from '../../src/machines/chat.ts';
 import { counter } from '../../src/machines/counter.ts';
@@ -19,9 +19,9 @@ const refuses = (machine: Parameters<typeof validateCommand>[0], commands: reado
 };
 
 describe('the counter', () => {
-  test('adds integers, and rejects a sum outside the safe integer range', () => {
+  test('adds integers, and rejects a sum outside the safe integer range', async () => {
     const amount = fc.oneof(fc.integer(), fc.constantFrom(Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER));
-    agreesWithModel(counter(), fc.record({ add: amount }), () => {
+    await agreesWithModel(counter(), fc.record({ add: amount }), () => {
       let count = 0;
       return {
         apply({ add }) {
@@ -39,9 +39,9 @@ describe('the counter', () => {
 });
 
 describe('the chat', () => {
-  test('stores messages in log order, with their author and time', () => {
+  test('stores messages in log order, with their author and time', async () => {
     const command = fc.record({ say: fc.string({ minLength: 1 }), as: fc.constantFrom('A', '') });
-    agreesWithModel(chat(), command, () => {
+    await agreesWithModel(chat(), command, () => {
       const sent: (ChatMessage & { index: number })[] = [];
       return {
         apply({ say, as }, { index, wallTime: time, proposer }) {
@@ -133,8 +133,8 @@ describe('the key-value machine', () => {
     };
   };
 
-  test('matches a reference model of keys, versions and leases for random commands', () => {
-    agreesWithModel(keyValue<number>(), command, model, 300);
+  test('matches a reference model of keys, versions and leases for random commands', async () => {
+    await agreesWithModel(keyValue<number>(), command, model, 300);
   });
 
   test('a key that is written again is no longer bound to its old lease', () => {
@@ -257,8 +257,8 @@ describe('the lock', () => {
 
   test.each([true, false])(
     'matches a model with one holder, a FIFO queue and increasing tokens, if sealed: %s',
-    (isSealed) => {
-      agreesWithModel(lock(), command, () => model(isSealed), 150, isSealed);
+    async (isSealed) => {
+      await agreesWithModel(lock(), command, () => model(isSealed), 150, isSealed);
     },
   );
 
@@ -342,8 +342,8 @@ describe('the queue', () => {
     };
   };
 
-  test('matches a reference model that delivers the oldest item first and requeues items whose lease expires', () => {
-    agreesWithModel(queue<string>(), command, model, 300);
+  test('matches a reference model that delivers the oldest item first and requeues items whose lease expires', async () => {
+    await agreesWithModel(queue<string>(), command, model, 300);
   });
 
   test('refuses invalid commands', () => {

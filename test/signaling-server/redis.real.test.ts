@@ -1,6 +1,6 @@
 /** Several servers that share their topics through a real Redis. To clients, they must behave like a single server. */
 import { createClient } from '@redis/client';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type {
   FoundingWish,
@@ -260,7 +260,7 @@ describe.skipIf(!hasRedis)('servers that share topics through Redis', { timeout:
 
   test('behave like a single server for random sequences of client actions', { timeout: 120_000 }, async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 25 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 1, maxLength: 25 }), async (steps) => {
         prefix = `test-${++tests}:`;
         const opening = [0, 1, 2].map(() => openRedisTopics({ url: redis.url, prefix }));
         const shared = await Promise.all(opening);

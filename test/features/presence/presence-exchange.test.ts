@@ -2,7 +2,7 @@
  * Presence in virtual time: how often values are sent, how long they are valid, and what counts if messages are lost or
  * reordered.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { RaftError } from '../../../src/errors.ts';
 import { hostOf, type NodeId } from '../../../src/ids.ts';
@@ -388,7 +388,7 @@ describe('a reloaded tab', () => {
   });
 });
 
-test('reordered and duplicated frames from before and after a reload never restore an older value', () => {
+test('reordered and duplicated frames from before and after a reload never restore an older value', async () => {
   const frame = (run: number, version: number): PresenceMessage => ({
     kind: 'Presence',
     from: nodeId('a'),
@@ -401,7 +401,7 @@ test('reordered and duplicated frames from before and after a reload never resto
   });
   const frames = [1, 2].flatMap((run) => [1, 2, 3, 4, 5].map((version) => frame(run, version)));
   const arrivals = fc.array(fc.constantFrom(...frames), { minLength: 1, maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(arrivals, (arrived) => {
       const room = new Room();
       const member = room.open('b');

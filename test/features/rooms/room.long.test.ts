@@ -1,5 +1,5 @@
 /** Resolving a room name to a group while hosts join and leave, in virtual time. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { FoundingWish } from '../../../signaling-server/protocol.ts';
 import type { Host } from '../../../src/host/host.ts';
@@ -432,7 +432,7 @@ test("a host that is banned from the room's group fails to enter with BANNED", a
 test('with tabs opening and closing in random order, a room gets one group, or every member reports the conflict', async () => {
   const step = fc.record({ tab: fc.nat(4), pause: fc.constantFrom(0, 1, 2, 5, 20, 100) });
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 4, maxLength: 25 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 4, maxLength: 25 }), async (steps) => {
       const tabs = new Tabs();
       const hosts = new Map<number, Host>();
       const entered = new Map<number, List>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { neededToCommit } from '../../../src/core/two-voters.ts';
 import type { NodeId } from '../../../src/core/types.ts';
@@ -115,19 +115,19 @@ const policies = fc.record({
   hiddenMs: fc.constantFrom(0, policy.hiddenMs),
 });
 
-test('V1 the order in which members are listed does not matter', () => {
+test('V1 the order in which members are listed does not matter', async () => {
   const shuffled = groups.chain((members) =>
     fc.tuple(fc.constant(members), fc.shuffledSubarray(members, { minLength: members.length })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(shuffled, policies, ([members, inAnyOrder], given) => {
       expect(nextVoterChange(inAnyOrder, given)).toEqual(nextVoterChange(members, given));
     }),
   );
 });
 
-test('V1 voter changes terminate under constant conditions, and the leader stays a voter (scylladb#23888)', () => {
-  fc.assert(
+test('V1 voter changes terminate under constant conditions, and the leader stays a voter (scylladb#23888)', async () => {
+  await fc.assert(
     fc.property(groups, policies, (members, given) => {
       const end = settled(members, given);
       expect(end.find(({ isLeader }) => isLeader)?.isVoter).toBe(true);
@@ -143,8 +143,8 @@ test('V1 a voter is replaced only by a strictly better candidate', () => {
   expect(decide([leader, voter('b', { isPhone: true }), voter('c'), voter('d')])).toBe('demote b: surplus');
 });
 
-test('V2 every change leaves a live majority, also when the new voter fails at once (raft-autopilot#55)', () => {
-  fc.assert(
+test('V2 every change leaves a live majority, also when the new voter fails at once (raft-autopilot#55)', async () => {
+  await fc.assert(
     fc.property(groups, policies, (members, given) => {
       const decision = nextVoterChange(members, given);
       if (decision.kind === 'none') return;
@@ -169,8 +169,8 @@ test('V2 with an odd number of voters and one of them gone, the group demotes be
   expect(decide(demoted)).toBe('promote d: free-seat');
 });
 
-test('V3 every online browser gets one voter before any browser gets two', () => {
-  fc.assert(
+test('V3 every online browser gets one voter before any browser gets two', async () => {
+  await fc.assert(
     fc.property(groups, policies, (members, given) => {
       // Make all members eligible, so that only their browsers decide.
       const able = members.map((one) => ({
@@ -217,8 +217,8 @@ test('V5 a voter is demoted immediately after a graceful shutdown, and after van
   expect(decide([leader, voter('b'), voter('c', { liveness: vanished(10_000) })])).toBe('demote c: vanished');
 });
 
-test('V5 nothing changes without a live majority', () => {
-  fc.assert(
+test('V5 nothing changes without a live majority', async () => {
+  await fc.assert(
     fc.property(groups, policies, (members, given) => {
       const { kind, reason } = nextVoterChange(members, given);
       if (votersToSpare(members) < 0) expect([kind, reason]).toEqual(['none', 'no-majority']);
@@ -227,8 +227,8 @@ test('V5 nothing changes without a live majority', () => {
   );
 });
 
-test('V5 with a live majority, every voter that has left or timed out is eventually demoted', () => {
-  fc.assert(
+test('V5 with a live majority, every voter that has left or timed out is eventually demoted', async () => {
+  await fc.assert(
     fc.property(groups, policies, (members, given) => {
       const end = settled(members, given);
       if (votersToSpare(end) < 0) return;
@@ -240,8 +240,8 @@ test('V5 with a live majority, every voter that has left or timed out is eventua
   );
 });
 
-test('V6 votersToSpare is the number of live voters beyond those needed to commit', () => {
-  fc.assert(
+test('V6 votersToSpare is the number of live voters beyond those needed to commit', async () => {
+  await fc.assert(
     fc.property(groups, (members) => {
       const voters = votersOf(members);
       const live = voters.filter(
@@ -274,8 +274,8 @@ test('V1 a visible voter keeps its vote if hiddenMs is 0', () => {
   expect(decide([leader, voter('b'), voter('c'), member('d')], { hiddenMs: 0 })).toBe('settled');
 });
 
-test('V7 always-on members hold a majority of the votes, so the group survives all pages closing at once', () => {
-  fc.assert(
+test('V7 always-on members hold a majority of the votes, so the group survives all pages closing at once', async () => {
+  await fc.assert(
     fc.property(groups, policies, (members, given) => {
       // Each always-on member has its own store. All members are eligible.
       const able = members.map((one) => ({
@@ -345,8 +345,8 @@ const withMinimum = fc
   .tuple(policies, fc.constantFrom(3, 5, 7))
   .map(([given, minVoters]) => ({ ...given, minVoters, voters: Math.max(given.voters, minVoters) }));
 
-test('V9 no change goes below `minVoters` or loses the majority, and the changes end', () => {
-  fc.assert(
+test('V9 no change goes below `minVoters` or loses the majority, and the changes end', async () => {
+  await fc.assert(
     fc.property(pages, withMinimum, (members, given) => {
       const floor = Math.min(given.minVoters, votersOf(members).length);
       const next = after(members, nextVoterChange(members, given));
@@ -367,8 +367,8 @@ test('V9 an offline or less stable voter is replaced in one change, or else keep
   expect(decide(withPhone, { minVoters: 5 })).toBe('replace b: less-stable');
 });
 
-test('V9 `minVoters` has no effect beside an always-on member', () => {
-  fc.assert(
+test('V9 `minVoters` has no effect beside an always-on member', async () => {
+  await fc.assert(
     fc.property(groups, withMinimum, (others, given) => {
       const members = [...others, member('server', { isAlwaysOn: true })];
       expect(nextVoterChange(members, given)).toEqual(nextVoterChange(members, { ...given, minVoters: undefined }));
@@ -441,11 +441,11 @@ test('V13 does not apply with an explicit `hiddenMs`, a single vote or a server'
   expect(decide([hiddenLeader, voter('s', { isAlwaysOn: true })])).toBe('settled');
 });
 
-test('V13 among pages, changes end, keep a majority online, and stay above the floor of hiding', () => {
+test('V13 among pages, changes end, keep a majority online, and stay above the floor of hiding', async () => {
   const withPhones = pages.map((members) =>
     members.map((one) => ({ ...one, isPhone: one.isPhone || one.hiddenMs > 0 })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(withPhones, fc.oneof(policies, withMinimum), (members, given) => {
       expect(votersToSpare(settled(members, given))).toBeGreaterThanOrEqual(Math.min(0, votersToSpare(members)));
       const online = members.map((one) => ({ ...one, liveness: here, isRestoring: false }));
@@ -486,10 +486,10 @@ test('V14 an offline new voter is replaced before an offline known one', () => {
   expect(finalVoters([...team, voter('c', known), ...gone, member('f', known)], { minVoters: 5 })).toBe('abcdf');
 });
 
-test('V14 no sequence of changes lowers the number of known voters within `minVoters`', () => {
+test('V14 no sequence of changes lowers the number of known voters within `minVoters`', async () => {
   const lasting = (members: readonly MemberFacts[]): number =>
     votersOf(members).filter(({ isKnown, isInMemory }) => isKnown && !isInMemory).length;
-  fc.assert(
+  await fc.assert(
     fc.property(pages, withMinimum, (members, given) => {
       expect(lasting(settled(members, given))).toBeGreaterThanOrEqual(Math.min(given.minVoters, lasting(members)));
     }),

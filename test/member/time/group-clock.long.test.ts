@@ -1,5 +1,5 @@
 /** Group time, which machines see: the sum of the durations that leaders measured, independent of wall clocks. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { maxElapsedMs } from '../../../src/machine/log-command.ts';
 import { lock, lockOf } from '../../../src/machines/lock.ts';
@@ -151,7 +151,7 @@ describe('C6 the time of a group', () => {
     isLeaderCutOff: fc.boolean(),
   });
 
-  test('is monotonic and never advances faster than real time, whatever the wall clocks show', () => {
+  test('is monotonic and never advances faster than real time, whatever the wall clocks show', async () => {
     const property = fc.property(fc.array(step, { minLength: 2, maxLength: 8 }), (steps) => {
       const world = newTimes();
       world.elect();
@@ -173,7 +173,7 @@ describe('C6 the time of a group', () => {
         before = { proposed, done, time };
       }
     });
-    fc.assert(property, { numRuns: 40 });
+    await fc.assert(property, { numRuns: 40 });
   });
 });
 

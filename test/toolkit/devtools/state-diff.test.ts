@@ -1,5 +1,5 @@
 /** The inspector's state diffs and value descriptions: their content, and their limits. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Table } from '../../../src/encoding/immutable-sorted-map.ts';
 import { differenceOf } from '../../../src/machine/plain-difference.ts';
@@ -25,8 +25,8 @@ test.each<[unknown, unknown, string[]]>([
   expect(linesOf(before, after)).toEqual(lines);
 });
 
-test('finds a change exactly if two plain values differ', () => {
-  fc.assert(
+test('finds a change exactly if two plain values differ', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue({ maxDepth: 3 }), fc.jsonValue({ maxDepth: 3 }), (one, other) => {
       const [before, after] = JSON.parse(JSON.stringify([one, other])) as unknown[];
       expect(linesOf(before, structuredClone(before))).toEqual([]);
@@ -35,9 +35,9 @@ test('finds a change exactly if two plain values differ', () => {
   );
 });
 
-test('lists exactly the keys that differ between two tables', () => {
+test('lists exactly the keys that differ between two tables', async () => {
   const before = new Table(numbers(300).map((i) => [2 * i, 0]));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(650), fc.boolean()), { maxLength: 15 }), (edits) => {
       const after = edits.reduce((table, [key, isSet]) => (isSet ? table.set(key, 1) : table.delete(key)), before);
       const keys = numbers(651).filter((key) => before.get(key) !== after.get(key));

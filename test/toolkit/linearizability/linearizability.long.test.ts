@@ -1,6 +1,6 @@
 /** Tests the linearizability checker on known cases, and against a brute-force search over all orders. */
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../src/core/random.ts';
 import { explainVerdict } from '../../../toolkit/linearizability/explanation.ts';
@@ -410,8 +410,8 @@ describe('the checker', () => {
     ['registers and lists under one key', input],
   ] as const;
 
-  test.each(families)('accepts every history generated from a sequential execution: %s', (_, inputs) => {
-    fc.assert(
+  test.each(families)('accepts every history generated from a sequential execution: %s', async (_, inputs) => {
+    await fc.assert(
       fc.property(steps(inputs, 40, ['x', 'y', 'z']), (sequence) => {
         expect(checkLinearizable(keyValueModel, execute(sequence))).toEqual(linearizable);
       }),
@@ -419,9 +419,9 @@ describe('the checker', () => {
     );
   });
 
-  test.each(families)('agrees with a brute-force search over all orders: %s', (_, inputs) => {
+  test.each(families)('agrees with a brute-force search over all orders: %s', async (_, inputs) => {
     const seen = { linearizable: 0, violated: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(
         steps(inputs, 6, ['x', 'x', 'y']),
         fc.array(change, { minLength: 1, maxLength: 3 }),
@@ -440,34 +440,37 @@ describe('the checker', () => {
     expect(Math.min(seen.linearizable, seen.violated)).toBeGreaterThan(cases(150));
   });
 
-  test.each(families)('reports the first operation that cannot be linearized, with its window: %s', (_, inputs) => {
-    let violations = 0;
-    fc.assert(
-      fc.property(steps(inputs, 6, ['x']), fc.array(change, { minLength: 1, maxLength: 3 }), (sequence, changes) => {
-        const history = mutate(execute(sequence), changes);
-        const verdict = checkLinearizable(keyValueModel, history);
-        if (verdict.verdict !== 'violated') return;
-        violations++;
-        const { operation, window, states, latest = [] } = verdict;
-        const until = operation.returned;
-        const isLater = (other: KeyValueOperation): boolean => other.returned !== null && other.returned > until;
-        const prefix = history.filter(({ invoked }) => invoked < until);
-        expect(hasOrder(prefix, { mayMiss: isLater })).toBe(false);
-        expect(hasOrder(prefix, { mayMiss: (other) => other === operation || isLater(other) })).toBe(true);
-        expect(window).toContain(operation);
-        expect(states).not.toHaveLength(0);
-        expect(latest).not.toHaveLength(0);
-        for (const state of latest) {
-          const read = { ...done(get, state, until - 0.5, until), key: operation.key };
-          const others = prefix.filter((other) => other !== operation);
-          expect(hasOrder([...others, read], { mayMiss: isLater })).toBe(true);
-        }
-        for (const state of states) expect(hasOrder(window, { from: state, mayMiss: isLater })).toBe(false);
-      }),
-      { numRuns: cases(1000) },
-    );
-    expect(violations).toBeGreaterThan(cases(100));
-  });
+  test.each(families)(
+    'reports the first operation that cannot be linearized, with its window: %s',
+    async (_, inputs) => {
+      let violations = 0;
+      await fc.assert(
+        fc.property(steps(inputs, 6, ['x']), fc.array(change, { minLength: 1, maxLength: 3 }), (sequence, changes) => {
+          const history = mutate(execute(sequence), changes);
+          const verdict = checkLinearizable(keyValueModel, history);
+          if (verdict.verdict !== 'violated') return;
+          violations++;
+          const { operation, window, states, latest = [] } = verdict;
+          const until = operation.returned;
+          const isLater = (other: KeyValueOperation): boolean => other.returned !== null && other.returned > until;
+          const prefix = history.filter(({ invoked }) => invoked < until);
+          expect(hasOrder(prefix, { mayMiss: isLater })).toBe(false);
+          expect(hasOrder(prefix, { mayMiss: (other) => other === operation || isLater(other) })).toBe(true);
+          expect(window).toContain(operation);
+          expect(states).not.toHaveLength(0);
+          expect(latest).not.toHaveLength(0);
+          for (const state of latest) {
+            const read = { ...done(get, state, until - 0.5, until), key: operation.key };
+            const others = prefix.filter((other) => other !== operation);
+            expect(hasOrder([...others, read], { mayMiss: isLater })).toBe(true);
+          }
+          for (const state of states) expect(hasOrder(window, { from: state, mayMiss: isLater })).toBe(false);
+        }),
+        { numRuns: cases(1000) },
+      );
+      expect(violations).toBeGreaterThan(cases(100));
+    },
+  );
 
   test.each([
     { operations: 2000, clients: 8, keys: 10, unknown: 5, lists: 3 },
@@ -487,7 +490,7 @@ describe('the checker', () => {
   });
 });
 
-test('textModel gives the same verdict, failing operation and states with and without its narrow step', () => {
+test('textModel gives the same verdict, failing operation and states with and without its narrow step', async () => {
   const { narrow: _, ...plainText } = textModel;
   const text = fc.constantFrom('', 'a', 'b', 'ab');
   const step = fc.record({
@@ -498,7 +501,7 @@ test('textModel gives the same verdict, failing operation and states with and wi
     forged: fc.option(text, { freq: 2 }),
   });
   const seen = { linearizable: 0, violated: 0, 'gave-up': 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 9 }), (sequence) => {
       let state = '';
       const history = sequence.map(({ operation, value, before, after, forged }, place) => {

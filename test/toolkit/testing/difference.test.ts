@@ -1,6 +1,6 @@
 /** Tests the comparison by content that the convergence check and the chaos checker use. */
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Table } from '../../../src/index.ts';
 import { firstDifference, haveSameContent, missing } from '../../../toolkit/testing/difference.ts';
@@ -26,10 +26,10 @@ test('accepts equal tables and equal circular objects', () => {
   expect(haveSameContent(circular(), circular())).toBe(true);
 });
 
-test('agrees with Node about values without tables', () => {
+test('agrees with Node about values without tables', async () => {
   const kinds = { withDate: true, withMap: true, withSet: true, withTypedArray: true, withNullPrototype: true };
   const value = fc.anything({ ...kinds, maxDepth: 2, maxKeys: 2, values: [fc.constantFrom(0, -0, NaN, undefined)] });
-  fc.assert(
+  await fc.assert(
     fc.property(value, value, (one, other) => haveSameContent(one, other) === isDeepStrictEqual(one, other)),
     { numRuns: 2000 },
   );

@@ -2,7 +2,7 @@
  * Heartbeat compression on a link. A heartbeat that repeats the previous one of its group is sent as a number, and the
  * receiver restores the original frame.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { encode } from '../../../src/encoding/msgpack.ts';
 import type { GroupId, NodeId } from '../../../src/ids.ts';
@@ -112,7 +112,7 @@ test('any sequence of heartbeats arrives unchanged, even when the lane is interm
   const events = fc.array(fc.array(beat, { minLength: 1, maxLength: 12 }), { minLength: 1, maxLength: 40 });
   const rounds = new Map<string, number>();
   await fc.assert(
-    fc.asyncProperty(events, async (all) => {
+    fc.property(events, async (all) => {
       for (const beats of all) {
         const frames = beats.map(({ rounds: more, ...what }) => {
           const key = `${what.group} ${what.isAnswer}`;

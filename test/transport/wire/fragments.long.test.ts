@@ -1,5 +1,5 @@
 /** Fragmenting frames into data channel messages, and reassembling them. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Lane, maxFrameBytes } from '../../../src/transport/transport.ts';
 import { fragments, maxMessageBytes, Reassembler } from '../../../src/transport/wire/fragments.ts';
@@ -22,10 +22,10 @@ describe('a frame', () => {
     },
   );
 
-  test('arrives complete when the frames of both lanes are interleaved', () => {
+  test('arrives complete when the frames of both lanes are interleaved', async () => {
     const traffic = fc.array(fc.tuple(fc.nat(60_000), lane), { maxLength: 8 });
-    fc.assert(
-      fc.property(traffic, fc.infiniteStream(fc.boolean()), (sent, coin) => {
+    await fc.assert(
+      fc.property(traffic, fc.iterator(fc.boolean(), { minLength: Infinity }), (sent, coin) => {
         const queues = { control: [] as Uint8Array[], bulk: [] as Uint8Array[] };
         for (const [length, on] of sent) queues[on].push(...fragments(frame(length), on));
         const reassembler = new Reassembler();

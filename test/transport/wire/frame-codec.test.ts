@@ -1,5 +1,5 @@
 /** The wire codec: every valid frame survives encoding and decoding, and invalid ones are refused. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { defaultVoterPolicy } from '../../../src/member/member-options.ts';
 import type { Entry, NodeId } from '../../../src/core/types.ts';
@@ -223,8 +223,8 @@ const messages: fc.Arbitrary<GroupMessage> = fc.oneof(
 const heartbeat = [wireMajor, group, 7, 'a', 'b', 1, 0, 0, false, 4];
 
 describe('a frame', () => {
-  test('of every kind is decoded unchanged', () => {
-    fc.assert(
+  test('of every kind is decoded unchanged', async () => {
+    await fc.assert(
       fc.property(messages, (message) => {
         expect(decodeFrame(encodeFrame(group, message))).toEqual({ group, message });
       }),
@@ -313,7 +313,7 @@ describe('N3 a frame is refused', () => {
     expect(() => decodeFrame(new Uint8Array(5 * 1024 * 1024))).toThrow('too large');
   });
 
-  test('only by throwing an Error with a message, for random, corrupted or truncated bytes', () => {
+  test('only by throwing an Error with a message, for random, corrupted or truncated bytes', async () => {
     const valid = messages.map((message) => encodeFrame(group, message));
     const flipped = fc.tuple(valid, fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 5 }));
     const tryDecode = (frame: Uint8Array): void => {
@@ -324,8 +324,8 @@ describe('N3 a frame is refused', () => {
         expect((error as Error).message).not.toBe('');
       }
     };
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), tryDecode), { numRuns: cases(3000) });
-    fc.assert(
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), tryDecode), { numRuns: cases(3000) });
+    await fc.assert(
       fc.property(flipped, ([frame, flips]) => {
         const bytes = frame.slice();
         for (const [at, value] of flips) bytes[at % bytes.length] = value;
