@@ -3,7 +3,7 @@
  * older page run the same code.
  */
 import { type Applied, defineMachine, type MachineDefinition, type PersonId } from 'flotilla';
-import { z } from 'zod';
+import { z } from 'zod/v3';
 
 export const columns = ['To do', 'Doing', 'Done'] as const;
 

@@ -3,7 +3,7 @@
  * rejected if the board has something else by then.
  */
 import { defineMachine, type PeopleMachine } from 'flotilla';
-import { z } from 'zod';
+import { z } from 'zod/v3';
 import { type Card, columns } from './earlier-machines.ts';
 import { type Board, type Place, third } from './third-machine.ts';
 

@@ -1,6 +1,6 @@
 /** Version 3 of the board's machine. It must not change, because stored boards replay their logs with it. */
 import { type Author, defineMachine, type PeopleMachine } from 'flotilla';
-import { z } from 'zod';
+import { z } from 'zod/v3';
 import { type Card, type Column, columns, second } from './earlier-machines.ts';
 
 export interface Board {

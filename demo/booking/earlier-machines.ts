@@ -3,7 +3,7 @@
  * replayed with them, and members on an older page run the same code.
  */
 import { type Applied, defineMachine, type MachineDefinition, type PeopleMachine, type PersonId } from 'flotilla';
-import { z } from 'zod';
+import { z } from 'zod/v3';
 
 const rows = ['A', 'B', 'C', 'D', 'E'] as const;
 const seatsInRow = 8;

@@ -6,7 +6,7 @@
  * saw in `was`, and is refused if that has changed since.
  */
 import { type Author, defineMachine, type PeopleMachine, type PersonId } from 'flotilla';
-import { z } from 'zod';
+import { z } from 'zod/v3';
 import { type Guest, isGuest, most, type Plan, rowsOf, third } from './earlier-machines.ts';
 
 export interface Booking extends Guest {

@@ -3,7 +3,7 @@
  * saves those only from time to time, so this browser also stores each voter's name as soon as it is known.
  */
 import type { NodeId } from 'flotilla';
-import { z } from 'zod';
+import { z } from 'zod/v3';
 import { browserStorage } from '../shared/page-storage.ts';
 import type { DemoGroup } from './class-presence.ts';
 

@@ -10,7 +10,7 @@ import {
   type PresenceDefinition,
   type TabOptions,
 } from 'flotilla';
-import { z } from 'zod';
+import { z } from 'zod/v3';
 import type { MemberPicture } from '../../toolkit/trace/picture.ts';
 import { iceServers } from '../shared/ice-servers.ts';
 import { asInThePaper } from '../cluster/timing.ts';

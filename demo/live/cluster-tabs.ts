@@ -3,7 +3,7 @@
  * tab with the lowest number writes the placement to `localStorage`, and each runs the members that it finds there.
  * A frame waits for the lock of its store, so tabs that briefly disagree never run one member twice.
  */
-import { z } from 'zod';
+import { z } from 'zod/v3';
 import type { FrameCluster } from '../cluster/frame-cluster.ts';
 import { firstNames, memberNames } from '../cluster/member-names.ts';
 import type { ClusterSlot, SavedCluster } from '../cluster/saved-cluster.ts';

@@ -1,6 +1,6 @@
 /** The demo's machine: a small table of keys and values, changed by typed commands. */
 import { type Applied, defineMachine, type MachineDefinition } from 'flotilla';
-import { z } from 'zod';
+import { z } from 'zod/v3';
 
 export type Value = string | number;
 

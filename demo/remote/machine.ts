@@ -1,6 +1,6 @@
 /** The presenter's remote: a group of the lab and a phone, whose commands are the keys of the lab. */
 import { defineMachine, type MachineDefinition } from 'flotilla';
-import { z } from 'zod';
+import { z } from 'zod/v3';
 
 /** Counts what was pressed, so that the lab can tell a new key from one that it knows. */
 export interface Pressed {

@@ -2,7 +2,7 @@
 import { definePresence, type PresenceDefinition } from 'flotilla';
 import { usePresence } from 'flotilla/react';
 import { type ReactElement, useEffect } from 'react';
-import { z } from 'zod';
+import { z } from 'zod/v3';
 import { browserStorage } from './page-storage.ts';
 import { EditableText } from './editable-text.tsx';
 import { UntrustedValue } from './untrusted-value.tsx';
