@@ -48,14 +48,13 @@ if [ "$1" = --no ]; then shift 2; exec "$@"; fi
 exec npm run build
 `;
 
-/** Runs `flotilla deploy` without `--dry-run`, on a Node that seems new enough. */
+/** Runs `flotilla deploy` without `--dry-run`. */
 function deployLocally(project: CreatedProject): Promise<string> {
   const bin = join(project.folder, '../bin');
   mkdirSync(bin, { recursive: true });
   writeFileSync(join(bin, 'npx'), npx, { mode: 0o755 });
-  const newNode = "data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '24.0.0' })";
   const path = [bin, join(project.folder, 'node_modules/.bin'), project.env.PATH].join(':');
-  const command = [process.execPath, '--import', newNode, 'node_modules/flotilla/dist/lib/src/node/cli.js', 'deploy'];
+  const command = [process.execPath, 'node_modules/flotilla/dist/lib/src/node/cli.js', 'deploy'];
   return project.run('env', '-u', 'npm_lifecycle_event', `PATH=${path}`, ...command);
 }
 

@@ -12,7 +12,6 @@ import { freePort } from '../scripts/shared/free-port.ts';
 import { at } from '../scripts/shared/pages.ts';
 import { certificateOfOne } from '../test/signaling-server/certificates.ts';
 import { expect } from './fixtures.ts';
-import { releaseHeldRequests } from './wrangler-dev.ts';
 
 type Ports = Readonly<Record<'files' | 'signaling' | 'turn' | 'tls' | 'site', number>>;
 
@@ -27,9 +26,6 @@ const npx = `#!/bin/sh
 PATH=\${PATH#*:}
 case "$*" in *wrangler*) exec ${bundleWorker} ;; *) exec npx "$@" ;; esac
 `;
-
-/** `flotilla deploy` refuses Node 20, for which npm has installed an older Wrangler. */
-const newNode = "Object.defineProperty(process.versions, 'node', { value: '22.19.0' });";
 
 const isListening = (port: number): Promise<boolean> =>
   new Promise((done) => {
@@ -68,7 +64,7 @@ export class TutorialSteps {
     this.ports = ports;
     const gitConfig = join(root, 'gitconfig');
     writeFileSync(gitConfig, '[user]\nname = Test\nemail = test@example.org\n');
-    this.#save('bin/new-node.cjs', newNode);
+    mkdirSync(join(root, 'bin'));
     writeFileSync(join(root, 'bin/npx'), npx, { mode: 0o755 });
     this.#env = {
       ...process.env,
@@ -109,7 +105,6 @@ export class TutorialSteps {
     });
     child.stdout.resume();
     this.#servers.push({ child, closed: once(child, 'close') });
-    if (/wrangler\S* dev /.test(command)) releaseHeldRequests(child);
     await expect.poll(() => isListening(port), { message: command, timeout: 120_000 }).toBe(true);
   }
 
@@ -161,7 +156,7 @@ export class TutorialSteps {
     const bin = join(this.#root, 'bin');
     const replacements: Readonly<Record<string, string | number>> = {
       'install flotilla': `install ${this.tarball}`,
-      'npx flotilla deploy': `PATH=${bin}:$PATH node -r ${bin}/new-node.cjs node_modules/.bin/flotilla deploy`,
+      'npx flotilla deploy': `PATH=${bin}:$PATH node_modules/.bin/flotilla deploy`,
       'signal.example.org:3478': `127.0.0.1:${turn}`,
       'signal.example.org': `127.0.0.1:${tls}`,
       'https://github.com/you/shopping.git': join(this.#root, 'github.git'),

@@ -3,12 +3,10 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { reasonOf } from '../src/vite/releases/refusal.ts';
-import { chooseWrangler } from '../toolkit/bin/deploy/wrangler-version.ts';
 import { command, usageError } from './shared/command-line.ts';
 
 const description = `Builds the demo and the documentation, and publishes them with a signaling server at https://NAME.YOU.workers.dev.
-It needs a Cloudflare account, and Node 22.19 or newer.`;
+It needs a Cloudflare account.`;
 
 const { name, dryRun: isDryRun = false } = command('npm run deploy --', description)
   .option(
@@ -16,7 +14,7 @@ const { name, dryRun: isDryRun = false } = command('npm run deploy --', descript
     "the site's name: lowercase letters, digits and dashes. It replaces a Worker of that name in your account",
     'flotilla',
   )
-  .option('--dry-run', 'only write the site and the Worker to dist/deploy. This needs no account, and works on Node 20')
+  .option('--dry-run', 'only write the site and the Worker to dist/deploy. This needs no account')
   .parse()
   .opts();
 
@@ -35,7 +33,6 @@ const config = {
   main: '../../scripts/deploy/worker.ts',
   compatibility_date: '2026-04-01',
   compatibility_flags: ['nodejs_compat'],
-  // As Wrangler's step, the slow build starts only after the version of Node has been checked.
   build: { command: 'npm run docs -- --worker' },
   assets: { directory: 'site', binding: 'FLOTILLA_ASSETS', not_found_handling: '404-page' },
   durable_objects: { bindings: [{ name: 'SIGNALING', class_name: 'SignalingObject' }] },
@@ -47,16 +44,7 @@ const folder = fileURLToPath(new URL('../dist/deploy', import.meta.url));
 mkdirSync(folder, { recursive: true });
 writeFileSync(join(folder, 'wrangler.json'), `${JSON.stringify(config, null, 2)}\n`);
 
-function wranglerOrExit(): string {
-  try {
-    return chooseWrangler(isDryRun);
-  } catch (refusal) {
-    console.error(reasonOf(refusal));
-    return process.exit(1);
-  }
-}
-
-const args = ['--yes', wranglerOrExit(), 'deploy', ...(isDryRun ? ['--dry-run', '--outdir', 'upload'] : [])];
+const args = ['--yes', 'wrangler@4', 'deploy', ...(isDryRun ? ['--dry-run', '--outdir', 'upload'] : [])];
 const { status, error } = spawnSync('npx', args, {
   cwd: folder,
   stdio: 'inherit',

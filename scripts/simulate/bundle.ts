@@ -8,7 +8,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, type Plugin } from 'vite';
-import { fastSpread } from './fast-spread.ts';
 
 export interface Bundle {
   readonly path: string;
@@ -28,7 +27,7 @@ export async function bundleWorker(entry: URL, { plugins = [], sourcemap = false
   await build({
     configFile: false,
     logLevel: 'error',
-    plugins: [...plugins, fastSpread],
+    plugins: [...plugins],
     // A simulation never loads the optional packages.
     ssr: { noExternal: true, external: ['classic-level', 'node-datachannel', 'ws'] },
     build: {
@@ -37,7 +36,7 @@ export async function bundleWorker(entry: URL, { plugins = [], sourcemap = false
       emptyOutDir: false,
       minify: false,
       sourcemap,
-      target: 'node20',
+      target: 'node26',
       rolldownOptions: { output: { codeSplitting: false, entryFileNames: 'worker.mjs' } },
     },
   }).catch((error: unknown) => {

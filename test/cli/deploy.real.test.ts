@@ -26,8 +26,6 @@ beforeAll(() => {
 }, 300_000);
 afterAll(() => rmSync(tools, { recursive: true, force: true }));
 
-const newNode = "Object.defineProperty(process.versions, 'node', { value: '24.0.0' });";
-
 const flotilla = resolve(await compileCommand('toolkit/bin/cli.ts'));
 const wranglerWithBuild = '{ "build": { "command": "npm run build" } }';
 
@@ -43,14 +41,13 @@ function projectWith(manager: keyof typeof managers, { npmrc = '', variables }: 
   const cli = join(tools, 'node_modules', manager, managers[manager][1]);
   const scripts = { deploy: 'flotilla deploy', outer: `node "${cli}" run deploy` };
   writeFileSync(join(cwd, 'package.json'), JSON.stringify({ type: 'module', scripts }));
-  writeFileSync(join(cwd, 'new-node.js'), newNode);
   writeFileSync(join(cwd, 'wrangler.json'), wranglerWithBuild);
   const bin = join(cwd, 'node_modules/.bin');
   mkdirSync(bin, { recursive: true });
   writeFileSync(join(bin, 'npx'), '#!/bin/sh\nshift\necho "$*" | sed "s/^-- //; s/^wrangler@4/wrangler/"\n', {
     mode: 0o755,
   });
-  writeFileSync(join(bin, 'flotilla'), `#!/bin/sh\nexec node --import ./new-node.js "${flotilla}" "$@"\n`, {
+  writeFileSync(join(bin, 'flotilla'), `#!/bin/sh\nexec node "${flotilla}" "$@"\n`, {
     mode: 0o755,
   });
   const HOME = temporaryFolder();
@@ -146,7 +143,6 @@ function deploy(args: readonly string[], { failing = 'nothing', files, without, 
     'wrangler.json': wranglerWithBuild,
     'vite.config.js': `export default ${JSON.stringify({ plugins: [plugin] })};`,
     'frozen/index.js': '',
-    'new-node.js': newNode,
     npm: program,
     npx: program,
     steps: '',
@@ -157,7 +153,7 @@ function deploy(args: readonly string[], { failing = 'nothing', files, without, 
   symlinkSync(resolve('node_modules/vite'), project.at('node_modules/vite'));
   if (without !== undefined) project.remove(without);
   const options = { cwd: project.root, env: { PATH: project.root }, encoding: 'utf8' } as const;
-  const ended = spawnSync(process.execPath, ['--import', './new-node.js', flotilla, 'deploy', ...args], options);
+  const ended = spawnSync(process.execPath, [flotilla, 'deploy', ...args], options);
   const steps =
     project
       .read('steps')
@@ -209,9 +205,6 @@ test('a deployment builds after the release, unless Wrangler does', () => {
   expect(afterRelease({ 'a.toml': '[build]\ncommand = "make"' }, '--config=a.toml')).toMatch(/^wrangler/);
 });
 
-test('a deployment releases nothing without a configuration of Wrangler, or on an old Node', () => {
+test('a deployment releases nothing without a configuration of Wrangler', () => {
   expect(deploy([], { without: 'wrangler.json' })).toMatchObject({ status: 1, steps: [] });
-  const { stderr, steps } = deploy([], { files: { 'new-node.js': newNode.replace('24.0.0', '22.18.0') } });
-  expect(stderr).toContain('needs Node 22.19');
-  expect(steps).toEqual([]);
 });

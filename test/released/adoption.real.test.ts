@@ -22,9 +22,9 @@ async function build(project: ProjectFolder): Promise<BoardMachine> {
   return ((await importFile(project.at('.wrangler/edited/board.js'))) as { machine: BoardMachine }).machine;
 }
 
-/** Runs `npm run deploy` with a Wrangler that only builds, on a Node that seems new enough. */
+/** Runs `npm run deploy` with a Wrangler that only builds. */
 function deploy(project: ProjectFolder): void {
-  const env = { ...process.env, NODE_ENV: undefined, NODE_OPTIONS: '--import ./new-node.js' };
+  const env = { ...process.env, NODE_ENV: undefined };
   execFileSync('npm', ['run', 'deploy'], { cwd: project.root, env, stdio: 'pipe' });
 }
 
@@ -33,8 +33,6 @@ function installStandIns(project: ProjectFolder): void {
   project.install('wrangler', { version: '4.999.0', type: 'commonjs', bin: { wrangler: 'index.js' } }, wrangler);
   chmodSync(project.at('node_modules/wrangler/index.js'), 0o755);
   symlinkSync('../wrangler/index.js', project.at('node_modules/.bin/wrangler'));
-  const newNode = "Object.defineProperty(process.versions, 'node', { value: '24.0.0' });";
-  project.write({ 'new-node.js': `if (process.argv[1].endsWith('deploy.js')) ${newNode}` });
 }
 
 test('a project of fece9267 follows the printed edits, deploys an edit, and keeps its boards', async () => {

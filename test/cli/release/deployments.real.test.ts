@@ -95,13 +95,12 @@ test('`deploy` records its site, and releases nothing on a host or in a stale cl
   const site = await serve(live);
   const files = {
     'wrangler.json': '{ "build": { "command": "vite build" } }',
-    'new-node.js': "Object.defineProperty(process.versions, 'node', { value: '24.0.0' });",
     'bin/npx': npx,
   };
   async function deploy(project: ToolProject, status: number, ...args: string[]): Promise<string> {
     chmodSync(project.at('bin/npx'), 0o755);
     Object.assign(project.env, { PATH: `${project.at('bin')}:${process.env.PATH}`, LIVE: live.root, SITE: site });
-    const command = ['--import', './new-node.js', packed('dist/lib/src/node/cli.js'), 'deploy', ...args];
+    const command = [packed('dist/lib/src/node/cli.js'), 'deploy', ...args];
     return outputOf(await project.node(...command), status);
   }
   const ann = new ToolProject(files);

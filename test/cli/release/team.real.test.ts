@@ -125,9 +125,7 @@ class Clone extends ToolProject {
   }
 
   #runDeploy(): Promise<Outcome> {
-    // The real Wrangler needs a newer Node than these tests do.
-    const newNode = "data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '24.0.0' })";
-    return this.node('--import', newNode, cli(), 'deploy');
+    return this.node(cli(), 'deploy');
   }
 
   /** Deploys, commits and pushes. */

@@ -1,38 +1,12 @@
 /** The storage of a simulated Durable Object. Every write is durable at once. */
+import { DatabaseSync } from 'node:sqlite';
 import type { HostingContext, Sql } from '../../../src/server/edge/hosting/hosting-runtime.ts';
 
-type Row = Readonly<Record<string, string | number | undefined>>;
-
-/** Node 20 has no SQLite. This runs the object's plain statements, on tables keyed by their first column. */
 function simulatedSql(): Sql {
-  const tables = new Map<string, { readonly columns: readonly string[]; readonly rows: Map<unknown, Row> }>();
-
-  function run(query: string, values: readonly (string | number)[]): Row[] {
-    const [, created, definition = ''] = /^CREATE TABLE IF NOT EXISTS (\w+) \((.*)\)/.exec(query) ?? [];
-    if (created !== undefined) {
-      const columns = definition.split(', ').map((column) => column.replace(/ .*/, ''));
-      if (!tables.has(created)) tables.set(created, { columns, rows: new Map() });
-      return [];
-    }
-    const statement = /^(\w+) .*(?:FROM|INTO) (\w+)(?: VALUES .*| WHERE (\w+) ([=<]) \?| ORDER BY rowid)?$/.exec(query);
-    const [, verb, name = '', column, operator] = statement ?? [];
-    const table = tables.get(name);
-    if (table === undefined) throw new Error(`the simulation cannot run: ${query}`);
-    const [first = ''] = values;
-    if (verb === 'INSERT') {
-      table.rows.set(first, Object.fromEntries(table.columns.map((each, i) => [each, values[i]])));
-      return [];
-    }
-    const matches = (row: Row): boolean =>
-      column === undefined || (operator === '=' ? row[column] === first : (row[column] ?? '') < first);
-    const found = [...table.rows].filter(([, row]) => matches(row));
-    if (verb === 'DELETE') for (const [key] of found) table.rows.delete(key);
-    return found.map(([, row]) => row);
-  }
-
+  const database = new DatabaseSync(':memory:');
   return {
     exec(query, ...values) {
-      const rows = run(query, values);
+      const rows = database.prepare(query).all(...values);
       return { toArray: () => rows };
     },
   };

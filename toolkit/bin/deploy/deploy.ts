@@ -10,7 +10,9 @@ import { withoutCompilerOutput } from './compiler-output.ts';
 import { buildSteps, installed, type Step, typeCheckSteps } from './project-steps.ts';
 import { GuardedDeployment } from './guarded-deployment.ts';
 import { refuseSwallowedOptions } from './swallowed-options.ts';
-import { chooseWrangler } from './wrangler-version.ts';
+
+/** Downloaded on demand, because only a deployment needs it. */
+const wrangler: Step = ['npx', '--yes', 'wrangler@4'];
 
 const release = (...options: readonly string[]): Step => installed('flotilla', 'release', ...options);
 
@@ -67,9 +69,7 @@ function asksForDryRun(args: readonly string[]): boolean {
 }
 
 async function runSteps(args: readonly string[], env: Variables): Promise<number> {
-  const isDryRun = asksForDryRun(args);
   refuseSwallowedOptions();
-  const wrangler: Step = ['npx', '--yes', chooseWrangler(isDryRun)];
   if (args.includes('-h') || args.includes('--help')) return run([[...wrangler, 'deploy', '--help']], env);
   // `wrangler deploy --version` would deploy.
   if (args.includes('-v') || args.includes('--version')) return run([[...wrangler, '--version']], env);
@@ -81,7 +81,7 @@ async function runSteps(args: readonly string[], env: Variables): Promise<number
     );
   }
   const publishing: Step[] = [...buildSteps(args, env), [...wrangler, 'deploy', ...args]];
-  if (isDryRun) return dryRun(publishing, env);
+  if (asksForDryRun(args)) return dryRun(publishing, env);
 
   // A release is permanent, so neither a stale checkout nor code that does not compile must become one.
   const guard = await guardedDeployment(args, env);
