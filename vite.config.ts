@@ -25,7 +25,7 @@ const inDemo = (path: string): string => at(`demo/${path}`);
 const applications = ['live-example', 'lab', 'lecture', 'live', 'remote', 'examples', 'board', 'booking', 'chat'];
 
 /** Keeps the transformed modules of the short tests on disk, by their content, for the next run. */
-const experimental = { fsModuleCache: true };
+const cached = { fsModuleCache: true };
 
 /** Makes a project use the root's number of workers. An inherited number would override `--maxWorkers`. */
 const rootWorkers = { maxWorkers: 0 };
@@ -55,7 +55,7 @@ const config: ViteUserConfig = defineConfig({
       'react/jsx-dev-runtime',
       'react/jsx-runtime',
       'simple-peer',
-      'zod',
+      'zod/v3',
     ],
     rolldownOptions: { plugins: [nodeShims] },
   },
@@ -96,10 +96,10 @@ const config: ViteUserConfig = defineConfig({
           include: ['test/!(calls)/**/*.test.ts', 'test/*.test.ts'],
           exclude: ['**/*.{long,real}.test.ts'],
           isolate: false,
-          experimental,
+          ...cached,
         },
       },
-      { extends: true, test: { ...rootWorkers, name: 'page', include: ['test/calls/**/*.test.ts'], experimental } },
+      { extends: true, test: { ...rootWorkers, name: 'page', include: ['test/calls/**/*.test.ts'], ...cached } },
       // Slow tests that do not depend on real time, and are therefore never retried.
       {
         extends: true,

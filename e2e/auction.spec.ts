@@ -64,7 +64,7 @@ test.afterAll(() => rmSync(folder, { recursive: true, force: true }));
 test('the page has the commands of these tests, and its types are right @long', () => {
   for (const command of ['install flotilla', 'run dev', 'run build', 'start', 'run edge'])
     expect(guide).toContain(`npm ${command}\n`);
-  npm('install', ...quickly, '--no-save', 'svelte-check@4', '@types/node@20');
+  npm('install', ...quickly, '--no-save', 'svelte-check@4', '@types/node@26');
   execFileSync('npx', ['svelte-check'], { cwd: folder, env: environment, stdio: 'inherit' });
 });
 

@@ -36,7 +36,6 @@ const mutation: Plugin = {
 if (!options.resume) clearKills();
 const { projects: _projects, ...testConfig } = config.test ?? {};
 await startVitest(
-  'test',
   options.tests === undefined ? [...tests] : [options.tests],
   {
     ...testConfig,

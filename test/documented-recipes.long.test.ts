@@ -94,7 +94,7 @@ function pageOf({ group }: { readonly group: Group<Match, object, null> }): Race
 
 /** Opens a hosted game in which Ann and Bob play, and Eve watches. */
 async function openRace() {
-  // Node 20 has no `localStorage`.
+  // Node has `localStorage` only with a file for it.
   const stored = new Map<string, string>();
   vi.stubGlobal('localStorage', {
     getItem: (key: string) => stored.get(key) ?? null,

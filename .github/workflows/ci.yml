@@ -16,23 +16,22 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  # The README's commands on each system, with the npm that each Node ships.
+  # The README's commands on each system.
   readme:
-    name: README on ${{ matrix.os }}, Node ${{ matrix.node }}
+    name: README on ${{ matrix.os }}
     runs-on: ${{ matrix.os }}
     timeout-minutes: 40
     strategy:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        node: [20, 22, 24, 26]
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
       - run: npm ci
       - run: npm test
       - name: Create, release, build, serve, back up and restore a project
@@ -48,7 +47,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init --shm-size 2g
     steps:
       - uses: actions/checkout@v5
@@ -73,10 +72,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [test, check, simulation, server-simulation, unit, mutants, node-24, browsers, network]
+        part: [test, check, simulation, server-simulation, unit, mutants, browsers, network]
     # .ci/run installs Debian's packages as root. Only the WAN rig needs privileges, to create network namespaces.
     container:
-      image: node:${{ matrix.part == 'node-24' && 24 || 20 }}-bookworm
+      image: node:26-bookworm
       options: --init --shm-size 2g ${{ matrix.part == 'network' && '--privileged' || '' }}
     steps:
       - uses: actions/checkout@v5

@@ -21,7 +21,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - run: npm audit --include dev
 
   newest:
@@ -31,9 +31,9 @@ jobs:
       fail-fast: false
       matrix:
         part: [test, unit, browsers, network]
-    # The newest tools need a newer Node than Flotilla does. Only the WAN rig needs privileges.
+    # Only the WAN rig needs privileges.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --shm-size 2g ${{ matrix.part == 'network' && '--privileged' || '' }}
     steps:
       - uses: actions/checkout@v5

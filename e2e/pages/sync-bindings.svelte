@@ -2,7 +2,10 @@
   import { useOpenGroup, useSyncStatus } from '../../src/svelte/index.ts';
 
   const { open, send } = $props();
-  const sync = useSyncStatus(useOpenGroup(() => open()), { noun: 'list' });
+  const sync = useSyncStatus(
+    useOpenGroup(() => open()),
+    { noun: 'list' },
+  );
 </script>
 
 <div use:sync.current.show></div>

@@ -1,5 +1,5 @@
 # `flotilla serve` for a container platform: docs/self-hosting.md
-FROM node:24-slim
+FROM node:26-slim
 WORKDIR /app
 COPY flotilla-*.tgz ./
 RUN npm install ./flotilla-*.tgz classic-level proxy-addr

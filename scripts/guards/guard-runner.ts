@@ -101,7 +101,9 @@ export default class GuardRunner extends TestRunner {
     if (trial.phase.kind === 'baseline') trial.baselineMs = performance.now() - startedAt;
   }
 
-  onAfterRetryTask({ result }: RunnerTestCase): void {
+  override async onAfterRetryTask(...args: Parameters<TestRunner['onAfterRetryTask']>): Promise<void> {
+    await super.onAfterRetryTask(...args);
+    const [{ result }] = args;
     if (result === undefined || !trial.advance(result.state === 'pass')) return;
     result.state = 'fail';
     result.errors = [{ name: 'Error', message: 'next run' }];

@@ -43,7 +43,7 @@ beforeEach(() => {
   write('library/examples/board/src/main.ts');
   for (const folder of ['work', 'temporary']) mkdirSync(at(folder));
   for (const name of ['TMPDIR', 'TEMP']) vi.stubEnv(name, at('temporary'));
-  // Since Node 22, npm keeps its own compiled code in the temporary folder.
+  // npm keeps its own compiled code in the temporary folder.
   vi.stubEnv('NODE_DISABLE_COMPILE_CACHE', '1');
 });
 

@@ -7,8 +7,7 @@ import { x } from 'tinyexec';
 import { vi } from 'vitest';
 import { freePort } from '../../scripts/shared/free-port.ts';
 
-/** The last version that runs on Node 20. */
-const verdaccio = 'verdaccio@6.8.0';
+const verdaccio = 'verdaccio@6.10.4';
 
 export interface LocalRegistry {
   /** Ends with a slash. */

@@ -2,7 +2,6 @@
  * Closes links while both of their ends send. `node-connection.real.test.ts` runs this as a process, which has to end
  * by itself: the binding of libdatachannel keeps it alive for each connection that is not closed in full.
  */
-import { once } from 'node:events';
 import * as webrtc from 'node-datachannel';
 import { nodeConnection } from '../../src/node/node-connection.ts';
 import { networkPair } from '../transport/link-pairs.ts';
@@ -37,7 +36,7 @@ const several = async (): Promise<void> => {
 };
 await Promise.all([several(), several(), several(), several()]);
 
-const thrown = once(process, 'uncaughtException');
+const thrown = new Promise<unknown[]>((resolve) => process.once('uncaughtException', (...args) => resolve(args)));
 const fail = (): never => {
   throw new Error('thrown in a callback');
 };

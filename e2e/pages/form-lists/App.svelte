@@ -30,7 +30,11 @@
 <form onsubmit={(event) => (event.preventDefault(), draft.submit($draft))}>
   <input bind:value={$draft.note} name="note" />
   <input bind:value={$draft.address.city} name="address.city" />
-  <input value={address.street} oninput={({ target }) => ($draft.address.street = target.value)} name="address.street" />
+  <input
+    value={address.street}
+    oninput={({ target }) => ($draft.address.street = target.value)}
+    name="address.street"
+  />
   {#each $draft.rows as row, i}
     <input bind:value={row.name} name="rows.{i}.name" />
     <input bind:value={row.meal.dish} name="rows.{i}.meal.dish" />

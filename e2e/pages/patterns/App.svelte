@@ -4,7 +4,10 @@
   import { machine } from './shared.ts';
 
   const { room, open, other } = $props();
-  const opened = useOpenGroup(() => open(room), () => room);
+  const opened = useOpenGroup(
+    () => open(room),
+    () => room,
+  );
   hooksFor(machine).provideGroup(() => other ?? opened.current);
 </script>
 

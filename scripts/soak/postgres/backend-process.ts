@@ -66,7 +66,7 @@ flotilla.attach(http);
 await once(http.listen(Number(port), '127.0.0.1'), 'listening');
 log({ event: 'listening', address: flotilla.address() });
 
-await once(process, 'SIGTERM');
+await new Promise((resolve) => process.once('SIGTERM', resolve));
 http.close();
 await flotilla.close();
 await pool.end();

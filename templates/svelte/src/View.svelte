@@ -36,7 +36,9 @@
   }
 </script>
 
-<svelte:head><title>Friday dinner</title></svelte:head>
+<svelte:head>
+  <title>Friday dinner</title>
+</svelte:head>
 
 <section>
   <h1>Friday dinner</h1>

@@ -20,7 +20,7 @@ async function rescueOfTheGuide(): Promise<(damaged: Cards, fresh: Cards) => Pro
 }
 
 const schema = z.object({ id: z.string() });
-const boardWith = (command: z.ZodType<{ id: string }, z.ZodTypeDef, unknown>) =>
+const boardWith = (command: z.ZodType<{ id: string }>) =>
   defineMachine({
     name: 'board',
     initial: [] as string[],

@@ -31,7 +31,7 @@ describe.runIf(hasPostgres)('esbuild', () => {
     const outfile = join(cwd, 'backend.cjs');
     const alias = { 'classic-level': 'not-installed', 'node-datachannel': 'not-installed' };
     const stdin = { contents, resolveDir: '.' };
-    await build({ stdin, outfile, alias, bundle: true, platform: 'node', target: 'node20' });
+    await build({ stdin, outfile, alias, bundle: true, platform: 'node', target: 'node26' });
     const { stdout } = await promisify(execFile)(process.execPath, [outfile, database().url(), newSchema()], { cwd });
     expect(stdout).toBe('1 NOT_SUPPORTED\n');
   });

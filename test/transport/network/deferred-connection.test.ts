@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Signal } from '../../../src/transport/signaling/signals.ts';
 import { type Connect, type ConnectionEnd, deferredConnect } from '../../../src/transport/network/connection.ts';
 
-const turn = (): Promise<void> => new Promise(setImmediate);
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const offer: Signal = { type: 'offer', sdp: 'one' };
 const candidate: Signal = { type: 'candidate', candidate: { candidate: 'two', sdpMLineIndex: 0, sdpMid: '0' } };
 

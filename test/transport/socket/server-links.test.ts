@@ -46,7 +46,7 @@ class Proxy {
       ] as const) {
         this.#sockets.add(from);
         from.on('error', () => undefined).on('close', () => this.isSilent || into.destroy());
-        from.on('data', (bytes) => {
+        from.on('data', (bytes: Buffer) => {
           this.carried.push(bytes);
           if (!this.isSilent) into.write(bytes);
         });

@@ -1,6 +1,6 @@
 /**
- * `navigator.locks` for tests in real time, because Node 20 has none. Real browser locks are tested in e2e/tabs.spec.ts
- * and e2e/rooms.spec.ts.
+ * `navigator.locks` for tests in real time, with one manager for each browser. Real browser locks are tested in
+ * e2e/tabs.spec.ts and e2e/rooms.spec.ts.
  */
 import { SimLocks } from '../../../toolkit/world/tab-apis.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Keeps the digits of long numbers in commands, such as 64-bit ids. `JSON.parse` rounds them, and gives no access to
- * their source text in Node 20. Such a number is therefore parsed as a string that starts with a mark.
+ * Keeps the digits of long numbers in commands, such as 64-bit ids. `JSON.parse` rounds them, and a command must remain
+ * plain data. Such a number is therefore parsed as a string that starts with a mark.
  */
 import { jsonOf } from './lines.ts';
 

@@ -135,7 +135,7 @@ export class Relay {
   #accept(client: Socket): void {
     const database = connect(this.target, '127.0.0.1');
     let isDoomed = false;
-    client.on('data', (bytes) => {
+    client.on('data', (bytes: Buffer) => {
       if (this.loseAnswerTo !== null && bytes.includes(this.loseAnswerTo)) [isDoomed, this.loseAnswerTo] = [true, null];
       this.sent.push(bytes);
       database.write(bytes);
