@@ -6,6 +6,6 @@ import { options } from './src/lib/server/options.ts';
 process.env.ORIGIN ??= `http://localhost:${process.env.PORT ?? 3000}`;
 const url = process.env.ORIGIN + options.url;
 const flotilla = await createServer({ ...options, url, machines: () => auction });
-const { server: sveltekit } = await import('./build/index.js');
-flotilla.attach(sveltekit.server);
+const { server } = await import('./build/index.js');
+flotilla.attach(server);
 process.on('sveltekit:shutdown', () => flotilla.close());

@@ -2,8 +2,8 @@
   import { openRoom } from 'flotilla';
   import { useOpenGroup, usePresence, useReplicated, useSyncStatus } from 'flotilla/svelte';
   import 'flotilla/sync-status.css';
-  import { version } from '$app/environment';
-  import { auction, increment } from '$lib/auction';
+  import { version } from '$app/env';
+  import { auction, increment } from '#lib/auction.ts';
 
   const { data } = $props();
   const opened = useOpenGroup(
