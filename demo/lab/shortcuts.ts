@@ -198,7 +198,6 @@ export function useShortcuts(context: ShortcutContext): void {
         shortcuts.map(({ keys, run }) => [
           keys,
           (event: KeyboardEvent) => {
-            if (isTaken(event)) return;
             event.preventDefault();
             // The slider would move as well.
             event.stopPropagation();
@@ -206,7 +205,7 @@ export function useShortcuts(context: ShortcutContext): void {
           },
         ]),
       ),
-      { capture: true },
+      { capture: true, ignore: isTaken },
     ),
   );
   useEffect(() =>
