@@ -14,6 +14,10 @@ const value = fc.oneof(
 );
 
 describe('decoding', () => {
+  test.each(['constructor', 'prototype'])('reads the key `%s`, which every release stores in a plain map', (key) => {
+    expect(Object.entries(decode(reference({ [key]: 1 })) as object)).toEqual([[key, 1]]);
+  });
+
   test('returns what was encoded', async () => {
     await fc.assert(
       fc.property(value, (given) => {
