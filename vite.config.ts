@@ -27,9 +27,6 @@ const applications = ['live-example', 'lab', 'lecture', 'live', 'remote', 'examp
 /** Keeps the transformed modules of the short tests on disk, by their content, for the next run. */
 const cached = { fsModuleCache: true };
 
-/** Makes a project use the root's number of workers. An inherited number would override `--maxWorkers`. */
-const rootWorkers = { maxWorkers: 0 };
-
 const shuffleSeed = process.env.SHUFFLE_SEED;
 
 const config: ViteUserConfig = defineConfig({
@@ -91,7 +88,6 @@ const config: ViteUserConfig = defineConfig({
       {
         extends: true,
         test: {
-          ...rootWorkers,
           name: 'unit',
           include: ['test/!(calls)/**/*.test.ts', 'test/*.test.ts'],
           exclude: ['**/*.{long,real}.test.ts'],
@@ -99,12 +95,11 @@ const config: ViteUserConfig = defineConfig({
           ...cached,
         },
       },
-      { extends: true, test: { ...rootWorkers, name: 'page', include: ['test/calls/**/*.test.ts'], ...cached } },
+      { extends: true, test: { name: 'page', include: ['test/calls/**/*.test.ts'], ...cached } },
       // Slow tests that do not depend on real time, and are therefore never retried.
       {
         extends: true,
         test: {
-          ...rootWorkers,
           name: 'long',
           include: ['test/**/*.long.test.ts'],
           isolate: false,
@@ -116,7 +111,6 @@ const config: ViteUserConfig = defineConfig({
       {
         extends: true,
         test: {
-          ...rootWorkers,
           name: 'real',
           include: ['test/**/*.real.test.ts'],
           isolate: false,
