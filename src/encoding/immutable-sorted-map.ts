@@ -70,6 +70,12 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
       __v_skip: { value: true },
       [Symbol.for('nodejs.util.inspect.custom')]: { value: inspectTable },
     });
+    // Solid also skips an object whose prototype has a tag. So the prototype has one, and a table has none.
+    Object.setPrototypeOf(this.prototype, {
+      get [Symbol.toStringTag](): string | undefined {
+        return Object.hasOwn(this, '__v_skip') ? 'Table' : undefined;
+      },
+    });
     recognizeAcrossCopies(this, 'Table');
   }
 

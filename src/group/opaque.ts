@@ -10,7 +10,7 @@ declare module '@vue/reactivity' {
 
 /**
  * The base class of the API's objects that reactive stores must not wrap in a proxy, through which private fields are
- * unreachable. Svelte, MobX, Solid and Immer leave all class instances alone.
+ * unreachable. Svelte, MobX and Immer leave all class instances alone.
  */
 export abstract class Opaque {
   /** Without a member, every object would have this type. */
@@ -20,6 +20,8 @@ export abstract class Opaque {
     Object.defineProperties(this.prototype, {
       // Vue's `markRaw` sets this flag.
       __v_skip: { value: true },
+      // Solid skips an object with a tag.
+      [Symbol.toStringTag]: { value: 'FlotillaObject' },
       // Valtio skips an object that has this key. With the value `undefined`, the object is not iterable.
       [Symbol.iterator]: { value: undefined },
     });

@@ -20,7 +20,7 @@ type Store = (value: object) => unknown;
 /** Imports a build for browsers, which has no types. The builds for Node create no proxies. */
 const clientBuild = <Module>(path: string): Promise<Module> => import(path) as Promise<Module>;
 const svelte = await clientBuild<{ proxy: Store }>('svelte/internal/client');
-const solid = await clientBuild<{ createStore(value: object): [unknown] }>('solid-js/store/dist/store.js');
+const solid = await clientBuild<{ createStore(value: object): [unknown] }>('../../node_modules/solid-js/dist/solid.js');
 
 const stores: Record<string, Store> = {
   "Vue's ref": (value) => ref(value).value,
@@ -69,6 +69,10 @@ test.each(Object.entries(stores))('a group, its state and its commands pass thro
   expect([held.members.list, held.users.list, held.invites.list]).toEqual([members.list, users.list, invites.list]);
   held.group.close();
   expect(group.status().phase).toBe('stopped');
+});
+
+test('a table has no tag, which existing reducers could see', () => {
+  expect(Object.prototype.toString.call(new Table())).toBe('[object Object]');
 });
 
 test('Vue and Pinia keep the types of a group and a table, and still unwrap other objects', () => {
