@@ -65,6 +65,8 @@ test('the page has the commands of these tests, and its types are right @long', 
   for (const command of ['install flotilla', 'run dev', 'run build', 'start', 'run edge'])
     expect(guide).toContain(`npm ${command}\n`);
   npm('install', ...quickly, '--no-save', 'svelte-check@4', '@types/node@26');
+  // npm has pruned the configuration that SvelteKit generates in `node_modules`.
+  execFileSync('npx', ['svelte-kit', 'sync'], { cwd: folder, env: environment, stdio: 'inherit' });
   execFileSync('npx', ['svelte-check'], { cwd: folder, env: environment, stdio: 'inherit' });
 });
 
