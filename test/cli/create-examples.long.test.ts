@@ -83,7 +83,6 @@ describe.each(sources)('a project from the $kind $name', ({ kind, name, origin }
       // A build script copies this file, and `@/` is the root of a Next.js project.
       if (id === '/flotilla.js') return true;
       if (id.startsWith('@/')) return isAvailable(`.${id.slice(1)}`, 'package.json');
-      if (id.startsWith('#lib/')) return isAvailable(`./src/${id.slice(1)}`, 'package.json');
       if (!id.startsWith('.')) return isBuiltin(id) || packages.some((name) => `${id}/`.startsWith(`${name}/`));
       return paths.map(withoutExtension).includes(withoutExtension(posix.join(posix.dirname(importer), id)));
     };

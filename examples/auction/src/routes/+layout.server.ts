@@ -1,3 +1,3 @@
-import { userOf } from '#lib/server/options.ts';
+import { userOf } from '../lib/server/options.ts';
 
 export const load = ({ request }) => ({ user: userOf(request) });

@@ -1,7 +1,7 @@
 import { error, redirect } from '@sveltejs/kit';
 import { getServer } from 'flotilla/server';
-import { auction } from '#lib/auction.ts';
-import { userOf } from '#lib/server/options.ts';
+import { auction } from '../lib/auction.ts';
+import { userOf } from '../lib/server/options.ts';
 
 export const actions = {
   async signIn({ request, cookies, url }) {

@@ -1,7 +1,7 @@
 import { error } from '@sveltejs/kit';
 import { getServer } from 'flotilla/server';
-import { auction } from '#lib/auction.ts';
-import { userOf } from '#lib/server/options.ts';
+import { auction } from '../../lib/auction.ts';
+import { userOf } from '../../lib/server/options.ts';
 
 export async function load({ params, request, platform }) {
   if (userOf(request) === null) error(401, 'Sign in first.');

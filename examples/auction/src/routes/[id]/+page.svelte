@@ -3,7 +3,7 @@
   import { useOpenGroup, usePresence, useReplicated, useSyncStatus } from 'flotilla/svelte';
   import 'flotilla/sync-status.css';
   import { version } from '$app/env';
-  import { auction, increment } from '#lib/auction.ts';
+  import { auction, increment } from '../../lib/auction.ts';
 
   const { data } = $props();
   const opened = useOpenGroup(
