@@ -84,7 +84,7 @@ test('pages connect at `mountPath`, and the log suggests that option if it is mi
   const { flotilla, at } = await mount({ url, mountPath: '/sync' });
   expect(flotilla.address('a')).toContain(`${url}/g/a#`);
   await Client.open(at('/sync/g/a'));
-  const wrong = await mount({ url });
+  const wrong = await mount({ url, iceServers: [] });
   for (const path of ['/', '/chat', '/sync/g/a', '/g/a']) await once(new WebSocket(wrong.at(path)), 'error');
   expect(wrong.log.map(({ problem }) => problem)).toEqual([expect.stringContaining("mountPath: '/sync'")]);
 });
