@@ -14,6 +14,7 @@ import { defineMachine } from '../../src/machine/reducer.ts';
 import { deserializeState, serializeState } from '../../src/machine/serialized-state.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { signalingUrl, Tabs } from '../host/tabs.ts';
+import { compareTablesByRows } from '../../toolkit/testing/table-equality.ts';
 
 type Store = (value: object) => unknown;
 
@@ -69,6 +70,11 @@ test.each(Object.entries(stores))('a group, its state and its commands pass thro
   expect([held.members.list, held.users.list, held.invites.list]).toEqual([members.list, users.list, invites.list]);
   held.group.close();
   expect(group.status().phase).toBe('stopped');
+});
+
+test('the prototype of tables keeps its tag for Solid in a process with a test kit', () => {
+  compareTablesByRows();
+  expect(Object.prototype.toString.call(Table.prototype)).toBe('[object Table]');
 });
 
 test('a table has no tag, which existing reducers could see', () => {

@@ -42,7 +42,11 @@ function installGetters(): void {
   }
 }
 
-function rowsForNode(this: unknown): string | undefined {
+function rowsForNode(this: object): string | undefined {
+  // The prototype itself keeps the tag that it inherits, which reactive stores read.
+  if (Object.hasOwn(this, Symbol.toStringTag)) {
+    return Reflect.get(Object.getPrototypeOf(this) as object, Symbol.toStringTag, this) as string | undefined;
+  }
   if (!isTable(this)) return undefined;
   const callers = callersOfGetter();
   const reducers = registeredClasses('Reducer', 'ReducerInstance');
