@@ -99,9 +99,12 @@ export async function withTrialBuild(
   try {
     const chunks = initialChunks(await trialBuild(context, options, root));
     const hoisted = chunks.filter(({ isEntry }) => !isEntry).map(({ modules }) => Object.keys(modules));
-    const files = new Map(chunks.flatMap(({ name, modules }) => Object.keys(modules).map((id) => [id, name] as const)));
+    const lazy = hoistedLazyModules(order, hoisted);
+    // Groups cannot reproduce a build that loads lazy code at once.
+    const kept = lazy.length === 0 ? chunks : [];
+    const files = new Map(kept.flatMap(({ name, modules }) => Object.keys(modules).map((id) => [id, name] as const)));
     const observed = { ...order, hoisted, files, firstCallers: firstCallers({ ...order, hoisted }, chunks) };
-    const obstacles = [...hoistedLazyModules(order, hoisted), ...lateCalls(observed, chunks)];
+    const obstacles = [...lazy, ...lateCalls(observed, chunks)];
     return { ...observed, obstacle: firstObstacle([order.obstacle, ...obstacles]) };
   } catch (error) {
     return { ...order, obstacle: { position: 0, reason: `a trial build has failed with "${String(error)}"` } };
