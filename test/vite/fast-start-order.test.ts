@@ -1,7 +1,7 @@
 /** Builds random pages with and without `fastStart()`, runs both, and compares what ran, and the stylesheets. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { build, createLogger, type InlineConfig } from 'vite';
+import { build, createLogger, type InlineConfig, type Plugin } from 'vite';
 import { expect, test } from 'vitest';
 import { fastStart } from '../../src/vite/index.ts';
 import { ProjectFolder } from './releases/project-folder.ts';
@@ -239,5 +239,26 @@ test.each([...seeds(9, 150), 168, 169, 197, 205, 284, 318, 948, 1129, 3286])(
   { tags: ['full'] },
   async (seed) => {
     await compare(randomPage(seed), { cssCodeSplit: seed % 2 === 0 });
+  },
+);
+
+test('a build with two pages runs as it does without the plugin', async () => {
+  const second = { 'second.html': page.replace('m0', 'second'), 'second.js': logging('second') };
+  const rolldownOptions = { input: ['index.html', 'second.html'] };
+  expect(await compare({ ...randomPage(21), ...second }, { rolldownOptions })).toContain('several entries');
+});
+
+const addingEntry: Plugin = {
+  name: 'adding an entry',
+  buildStart() {
+    this.emitFile({ type: 'chunk', id: '/second.js' });
+  },
+};
+
+test.each([logging('second'), "import './m2.js'; import './m1.js';"])(
+  'a page runs as it does without the plugin if another plugin adds the entry %s',
+  async (second) => {
+    const files = { ...randomPage(21), 'second.js': second };
+    expect(await compare(files, { rolldownOptions: { plugins: [addingEntry] } })).toContain('a plugin adds the entry');
   },
 );

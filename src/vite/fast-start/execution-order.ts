@@ -42,6 +42,8 @@ export interface ExecutionOrder {
   readonly files: ReadonlyMap<string, string>;
   /** The module that first calls each CommonJS module in that build, in the order of the calls. */
   readonly firstCallers: ReadonlyMap<string, string>;
+  /** The entries that other plugins have added to the build. */
+  readonly addedEntries: readonly string[];
   readonly hasTopLevelAwait: boolean;
   readonly obstacle: Obstacle | null;
 }
@@ -94,7 +96,8 @@ export function executionOrder(graph: ModuleGraph, entry: ModuleInfo, all: reado
   const wrapped = new Set([...required, ...all.filter(isCommonJs).map(({ id }) => id)]);
   const modules: ModuleInfo[] = [];
   const commonJsImports = new Map<string, CommonJsImport[]>();
-  const obstacles: Obstacle[] = [];
+  const addedEntries = all.filter((module) => module.isEntry && module !== entry).map(({ id }) => id);
+  const obstacles: Obstacle[] = addedEntries.map((id) => ({ position: 0, reason: `a plugin adds the entry ${id}` }));
   const visited = new Set<string>();
 
   function visit(module: ModuleInfo): void {
@@ -134,5 +137,6 @@ export function executionOrder(graph: ModuleGraph, entry: ModuleInfo, all: reado
   if (waiting !== undefined) obstacles.push({ position: 0, reason: `${waiting.id} has a top-level \`await\`` });
   const untried = { hoisted: [], files: new Map(), firstCallers: new Map() };
   const hasTopLevelAwait = waiting !== undefined;
-  return { modules, commonJsImports, wrapped, ...untried, hasTopLevelAwait, obstacle: firstObstacle(obstacles) };
+  const obstacle = firstObstacle(obstacles);
+  return { modules, commonJsImports, wrapped, addedEntries, ...untried, hasTopLevelAwait, obstacle };
 }

@@ -10,13 +10,14 @@ import { firstCallers, lateCalls } from './commonjs-calls.ts';
 import { type ExecutionOrder, firstObstacle, type ModuleGraph, type Obstacle } from './execution-order.ts';
 
 export interface InputOptions {
+  readonly input?: string | Readonly<Record<string, string>> | readonly string[];
   readonly plugins?: unknown;
   readonly preserveEntrySignatures?: unknown;
   readonly experimental?: { readonly chunkImportMap?: unknown };
 }
 
 export interface TrialContext extends BuildContext, ModuleGraph {
-  resolve(source: string, importer: string | undefined, options: object): Promise<object | null>;
+  resolve(source: string, importer: string | undefined, options: object): Promise<{ readonly id: string } | null>;
 }
 
 interface TrialChunk extends RenderedChunk {
@@ -49,11 +50,22 @@ const addsPreloadHelper = (plugin: unknown): boolean =>
 /** The address of an asset, which only the real build has emitted. */
 const emittedFile = /import\.meta\.ROLL(UP|DOWN)_FILE_URL_[\w$]+/g;
 
+/** The name of the chunks of entries that other plugins have added. */
+const addedName = 'flotilla-added-entry';
+
 /** Returns the chunks. The project's plugins only resolve imports, and do not see the output. */
-async function trialBuild(context: TrialContext, options: InputOptions, root: string): Promise<readonly TrialChunk[]> {
+async function trialBuild(
+  { addedEntries }: ExecutionOrder,
+  context: TrialContext,
+  options: InputOptions,
+  root: string,
+): Promise<readonly TrialChunk[]> {
   const rolldown = await importRolldown(root, context.meta.rolldownVersion);
   const replay = {
     name: 'flotilla:trial-build',
+    buildStart(this: BuildContext): void {
+      for (const id of addedEntries) this.emitFile({ type: 'chunk', id, name: addedName });
+    },
     resolveId: (source: string, importer: string | undefined, { kind, isEntry }: Record<string, unknown>) =>
       context.resolve(source, importer, { kind, isEntry, skipSelf: false }),
     load(id: string): object {
@@ -77,7 +89,7 @@ function initialChunks(output: readonly TrialChunk[]): TrialChunk[] {
     const imported = chunk.imports.flatMap((name) => output.filter(({ fileName }) => fileName === name));
     return [...imported.flatMap(withImports), chunk];
   }
-  return output.filter(({ isEntry }) => isEntry).flatMap(withImports);
+  return output.filter(({ isEntry, name }) => isEntry && name !== addedName).flatMap(withImports);
 }
 
 /** Rolldown may put its runtime into a file of lazy code, which the entry then imports with all its modules. */
@@ -97,7 +109,7 @@ export async function withTrialBuild(
   root: string,
 ): Promise<ExecutionOrder> {
   try {
-    const chunks = initialChunks(await trialBuild(context, options, root));
+    const chunks = initialChunks(await trialBuild(order, context, options, root));
     const hoisted = chunks.filter(({ isEntry }) => !isEntry).map(({ modules }) => Object.keys(modules));
     const lazy = hoistedLazyModules(order, hoisted);
     // Groups cannot reproduce a build that loads lazy code at once.
