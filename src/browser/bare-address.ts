@@ -71,7 +71,7 @@ async function inTurn<Result>(
   if (locks === null) return action();
   const turn = requestLock(locks, address.key, { signal: AbortSignal.timeout(creationWaitMs) }, () => () => undefined);
   try {
-    await unlessAborted(signal, turn);
+    await unlessAborted(signal, browserRequests.track('locks', turn));
     return await action();
   } finally {
     const release = async (): Promise<void> => (await turn.catch(() => null))?.release();
