@@ -53,7 +53,7 @@ test('a visitor can crash the leader, watch the next election, rewind, and conti
   await press(page, 'Cluster');
   await press(page, 'Add a member');
   await press(page, 'Play');
-  await expect(page.locator('[data-member="n6"]')).toHaveAttribute('aria-label', /Learner/);
+  await expect(page.locator('[data-member="n6"]').getByRole('button')).toHaveAccessibleName(/Learner/);
   await expect(leader(page)).toHaveAttribute('data-member', first ?? '');
 });
 

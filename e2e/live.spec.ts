@@ -233,7 +233,7 @@ test('an isolated member of this browser is shown as it is, and one on another d
   await test.step('the other device is cut off', async () => {
     await grace.click();
     await first.getByRole('button', { name: 'Isolate for 10 s' }).click();
-    await expect(grace).toHaveAttribute('aria-label', /^Grace: Unreachable/);
+    await expect(grace.getByRole('button')).toHaveAccessibleName(/^Grace: Unreachable/);
     await expectMembers(first, 4);
   });
 
@@ -254,7 +254,7 @@ test('an isolated member of this browser is shown as it is, and one on another d
 
   await test.step('a tab closes: the others keep committing', async () => {
     await tab.close();
-    await expect(member(first, 'gone')).toHaveAttribute('aria-label', /: Down/);
+    await expect(member(first, 'gone').getByRole('button')).toHaveAccessibleName(/: Down/);
     await propose(phone, 'add boats 1');
     await expectState(first, 'boats', '5');
   });

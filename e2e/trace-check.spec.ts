@@ -43,7 +43,7 @@ test('a trace opens at its first violation, and its servers show their numbers',
   );
   await expect(page.getByRole('alert')).toContainText('server1 leads term 4');
   await expect(page.getByRole('button', { name: 'Play', exact: true })).toBeVisible();
-  await expect(page.locator('[data-member="server1"]')).toHaveAccessibleName(/Leader, term 4/);
+  await expect(page.locator('[data-member="server1"]').getByRole('button')).toHaveAccessibleName(/Leader, term 4/);
   await expect(page.locator('[data-member="server2"]').getByText('s2', { exact: true })).toBeVisible();
 });
 

@@ -280,39 +280,47 @@ const Member = memo(function Member({
     select();
   };
   const what = role === 'server' && condition === 'running' ? 'Server' : standing(member);
-  const facts = [what, ...(notation.has('terms') ? [`term ${term}`] : []), ...troubles];
   const name = letterOf(id);
   const initials = initialsOf(id);
   // Beside a name there is room for what is unusual. Next to each other, labels with "Unreachable" would overlap.
   const isNameEnough = (condition === 'running' && role === 'follower') || member.troubles.includes(unreachable);
+  const showsName = initials !== plainName(id);
+  const showsStanding = !showsName || !isNameEnough;
+  const shown = showsStanding ? [what, ...troubles] : troubles;
+  // The accessible name contains the caption word for word, so that a user of voice control can read it out.
+  const facts = [...shown, ...(showsStanding ? [] : [what]), ...(notation.has('terms') ? [`term ${term}`] : [])];
   return (
     <g
       className={`member ${condition} ${role} ${colourClass(notation, term)}`}
       transform={`translate(${x.toFixed(1)} ${y.toFixed(1)})`}
-      role="button"
-      tabIndex={0}
-      aria-pressed={isSelected}
-      aria-label={`${name}: ${facts.join(', ')}`}
       data-member={id.replaceAll(/[\u2068\u2069]/g, '')}
       data-role={condition === 'running' ? role : condition}
       onClick={select}
-      onKeyDown={onKeyDown}
     >
       {role === 'pre-candidate' && condition === 'running' && <title>{preCandidateMeaning}</title>}
-      {isSelected && <circle r={nodeRadius + 18} className="selected" />}
-      <circle r={nodeRadius + 8} className={notation.has('timers') ? 'timer-rail' : 'timer-rail unused'} />
-      <circle r={nodeRadius} className="body" />
-      <text className="letter" y={role === 'leader' ? 20 : 13}>
-        {initials}
-      </text>
-      {role === 'leader' && condition !== 'gone' && (
-        <path className="crown" d="M-13 -14 l-3 -13 l9 6 l7 -10 l7 10 l9 -6 l-3 13z" />
-      )}
-      <text className="standing" y={isLabelAbove({ x, y }) ? -nodeRadius - 23 : nodeRadius + 35}>
-        {initials === plainName(id) ? what : isNameEnough ? name : `${name}, ${what}`}
-        {troubles.length > 0 && `, ${troubles.join(', ')}`}
-      </text>
-      {notation.has('terms') && <TermBadge term={term} {...badgePlaceOf({ x, y })} />}
+      <g
+        role="button"
+        tabIndex={0}
+        aria-pressed={isSelected}
+        aria-label={`${name}: ${facts.join(', ')}`}
+        onKeyDown={onKeyDown}
+      >
+        {isSelected && <circle r={nodeRadius + 18} className="selected" />}
+        <circle r={nodeRadius + 8} className={notation.has('timers') ? 'timer-rail' : 'timer-rail unused'} />
+        <circle r={nodeRadius} className="body" />
+        <text className="standing" y={isLabelAbove({ x, y }) ? -nodeRadius - 23 : nodeRadius + 35}>
+          {(showsName ? [name, ...shown] : shown).join(', ')}
+        </text>
+      </g>
+      <g aria-hidden="true">
+        <text className="letter" y={role === 'leader' ? 20 : 13}>
+          {initials}
+        </text>
+        {role === 'leader' && condition !== 'gone' && (
+          <path className="crown" d="M-13 -14 l-3 -13 l9 6 l7 -10 l7 10 l9 -6 l-3 13z" />
+        )}
+        {notation.has('terms') && <TermBadge term={term} {...badgePlaceOf({ x, y })} />}
+      </g>
     </g>
   );
 });
