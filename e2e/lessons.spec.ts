@@ -6,6 +6,7 @@ import { rehearse } from '../demo/lessons/rehearsal.ts';
 import { requestsAt } from '../demo/view/client-requests.ts';
 import { entryText } from '../demo/view/names.ts';
 import type { Notation } from '../demo/view/notation.ts';
+import { Timeline } from '../demo/view/timeline.ts';
 import type { Recording } from '../toolkit/trace/recording.ts';
 import { expect, test } from './fixtures.ts';
 
@@ -28,10 +29,11 @@ function drawingOn(page: Page): Promise<Drawing> {
 
 function drawingOf(recording: Recording, time: number, notation: Notation): Drawing {
   const members = [...recording.pictureAt(time).members.values()];
+  const { isRetry } = new Timeline(recording);
   const logs = members.map(({ log, commit }) =>
     log.entries.map((entry) => {
       const border = notation.has('commitment') && entry.index > commit ? ' dashed' : '';
-      return `${notation.has('terms') ? entry.term : ''}${entryText(entry)}${border}`;
+      return `${notation.has('terms') ? entry.term : ''}${entryText(entry)}${isRetry(entry) ? 'retry' : ''}${border}`;
     }),
   );
   return {
