@@ -1,6 +1,7 @@
 /** Which group `openInApp` opens, and how long a captured invite is stored. */
 import type { Page } from 'playwright/test';
 import { createSignalingServer } from '../signaling-server/index.ts';
+import { bearerToken } from '../signaling-server/operations/tokens.ts';
 import { expect, test } from './fixtures.ts';
 import type { Flotilla, Options, Refusal } from './pages/offer.ts';
 
@@ -182,7 +183,7 @@ for (const signIn of ['throws', 'never returns', 'is refused'] as const) {
     let isOpenToAll = true;
     const server = await createSignalingServer({
       port: 0,
-      authorize: ({ url = '' }) => isOpenToAll || url.includes('accepted'),
+      authorize: (request) => isOpenToAll || bearerToken(request) === 'is accepted',
     });
     const address = `${harness}library.html?${encodeURIComponent(JSON.stringify({ signaling: server.url }))}`;
     const visit = async (afterMs = 0): Promise<string> => {
