@@ -51,6 +51,9 @@ async function buzz({ page }: Person, question: string): Promise<void> {
   await button(page, 'Buzz').click();
 }
 
+const untilAllVote = (party: Party): Promise<unknown> =>
+  party.until('all vote', ({ member }) => member.members.filter(({ kind }) => kind === 'voter').length === 3);
+
 export async function playQuiz(cluster: OpenCluster, url: string): Promise<void> {
   const party = await cluster<0, unknown, unknown, unknown>({ url: () => url, members: 0, phones: ['c', 'd'] });
   const host = await party.join({
@@ -70,7 +73,7 @@ export async function playQuiz(cluster: OpenCluster, url: string): Promise<void>
   ]) {
     await test.step(`${frozen.name} freezes, and ${reloading.name} reloads`, async () => {
       const question = `Which capitals start with ${frozen.name.toUpperCase()}?`;
-      await party.until('all vote', ({ member }) => member.members.filter(({ kind }) => kind === 'voter').length === 3);
+      await untilAllVote(party);
       await ask(host, question);
       const freeze = await frozen.freeze();
       // The reload follows after two round trips, before the frozen voter has timed out.
@@ -105,6 +108,8 @@ export async function playQuiz(cluster: OpenCluster, url: string): Promise<void>
   });
 
   await test.step('a buzz that waits for the network misses the deadline', async () => {
+    // Until Dee votes, the other two are a pair, which cannot replace Cem if he leads.
+    await untilAllVote(party);
     await ask(host, 'Which ocean is the deepest?', 20);
     await expect(cem.page.getByRole('heading', { level: 2 })).toContainText('ocean');
     const offline = await cem.offline();
