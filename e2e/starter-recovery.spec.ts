@@ -98,13 +98,13 @@ test('a user who joins while the others are away keeps the board, and can contin
   await survivor.goto('about:blank');
   await button(other, 'Join the shared board').click();
   await button(other, 'Join').click();
-  await expect(status(other)).toContainText('out of date');
+  await expect(status(other)).toContainText('Waiting to join the other version');
   await add(other, 'To do', 'Meanwhile');
   await expect(status(other)).toContainText('1 unsaved change');
   const tab = await newTab(other.context(), address);
   await other.close({ runBeforeUnload: false });
   await expect(cards(tab, 'Doing')).toHaveCount(1);
-  await expect(button(tab, 'Continue without them')).toBeVisible();
+  await expect(button(tab, 'Cancel joining')).toBeVisible();
 
   await survivor.goto(address);
   await expect(cards(survivor, 'To do')).toHaveText(['Pack', 'Cook', 'Meanwhile']);
