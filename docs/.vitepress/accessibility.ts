@@ -1,6 +1,6 @@
 /**
- * Corrects the ARIA roles in the templates of VitePress's default theme, which nests buttons in buttons and leaves
- * content outside landmarks. The build fails if an upgrade of VitePress changes one of these places.
+ * Corrects the ARIA roles and names in the templates of VitePress's default theme, which nests buttons in buttons and
+ * leaves content outside landmarks. The build fails if an upgrade of VitePress changes one of these places.
  */
 import { basename } from 'node:path';
 
@@ -17,7 +17,12 @@ const corrections: Readonly<Record<string, readonly Correction[]>> = {
     [/role="button"\s+aria-label="toggle section"[^>]*/g, ''],
   ],
   'VPLocalNav.vue': [[':class="classes"', '$& role="navigation" aria-label="Menu and outline"']],
-  'NotFound.vue': [['class="NotFound"', '$& role="main"']],
+  'NotFound.vue': [
+    ['class="NotFound"', '$& role="main"'],
+    [/:aria-label="theme\.notFound[^"]*"/g, ''],
+  ],
+  // The shortcut is no part of the button's name. The stylesheet draws its letter, as VitePress's draws "Ctrl".
+  'VPNavBarSearchButton.vue': [['>K</kbd>', '></kbd>']],
   // The search is a dialog, and each result's link is the option.
   'VPLocalSearchBox.vue': [
     [/role="button"\s+:aria-owns=[^>]*?aria-haspopup="listbox"/g, 'role="dialog" aria-modal="true"'],
