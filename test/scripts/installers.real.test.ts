@@ -73,6 +73,8 @@ test("Yarn 4 releases and builds a template, and Plug'n'Play is refused with its
   vi.stubEnv('YARN_NPM_REGISTRY_SERVER', await run(project, 'npm', 'config', 'get', 'registry'));
   vi.stubEnv('YARN_GLOBAL_FOLDER', join(folder, 'yarn-4'));
   vi.stubEnv('YARN_ENABLE_TELEMETRY', '0');
+  // Yarn refuses a version for a day after its publication, and the template names an exact one.
+  vi.stubEnv('YARN_NPM_PREAPPROVED_PACKAGES', 'zod');
   // In CI, Yarn writes no lock file, and no release is made.
   vi.stubEnv('CI', 'false');
   onTestFinished(() => void vi.unstubAllEnvs());
