@@ -78,7 +78,8 @@ function moveOnlyVote({ members, voters, wanted }: Seats): VoterDecision | null 
 /** Demotes a voter if there are too many, preferably an unresponsive one. */
 function demoteSurplus(seats: Seats): VoterChange | null {
   const { voters, wanted } = seats;
-  if (voters.length <= wanted) return null;
+  // P17: a revoked voter is about to lose its vote. If it counted, the successor that it needs would be demoted first.
+  if (voters.filter(({ isRevoked }) => !isRevoked).length <= wanted) return null;
   const dispensable = voters.filter((voter) => seats.isDispensable(voter));
   const absent = dispensable.filter((voter) => !isLive(voter));
   const surplus = worstOf(absent.length > 0 ? absent : dispensable, voters, seats);

@@ -393,6 +393,14 @@ test('V9 P16 `minVoters` holds if a removal leaves exactly a majority online', (
   expect(decide(members, { minVoters: 5 })).toBe('at-minimum');
 });
 
+test.each([{ voters: 1 }, { votersOfTwo: 1 }] as const)(
+  'P17 the successor of a revoked leader keeps its vote: %o',
+  (rules) => {
+    expect(decide([leader, voter('b')], rules)).toBe('demote b: surplus');
+    expect(decide([{ ...leader, isRevoked: true }, voter('b')], rules)).toBe('settled');
+  },
+);
+
 const phone = { isPhone: true };
 const hiddenPhone = { isPhone: true, hiddenMs: 1 };
 const arrived = { liveness: { kind: 'here', forMs: 0 } } as const;
