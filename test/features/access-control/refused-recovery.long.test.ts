@@ -433,6 +433,22 @@ describe('P56 a rejection', () => {
     await expectLines(club, 1000, [ben, line]);
   });
 
+  test('in a report by a demoted owner who leads is shown to a reader, who is not asked to yield', async () => {
+    const { club, ann, ben, cy, di } = await gather();
+    await club.outcome(ben.group.users.setRole(ann.user, 'editor'));
+    await club.outcome(ben.group.users.setRole(di.user, 'reader'));
+    await club.pass(3000);
+    expect(di.group.status().member.leader).toBe(ann.group.memberId);
+    const rival = { host: cy.database.host, generation: [], isFixed: true };
+    const replica = ann.group.control.replica();
+    const { member, connections } = replica instanceof GroupReplica ? replica : expect.fail();
+    for (const { link, admission } of connections.links) {
+      const route = { from: member.id, to: admission.member };
+      connections.links.sendOver(link, { kind: 'SplitReport', ...route, rival, seen: 'unresolved' }, 'control');
+    }
+    await expectLines(club, 1000, [di, { ...unresolved, buttons: ['Dismiss'] }]);
+  });
+
   test('asks nobody to yield once its author is removed, and she cannot undo its dismissal', async () => {
     const { club, ann, ben } = await split();
     await ann.open();
