@@ -15,7 +15,7 @@ const overlapMs = 1_500;
 const latencyMs = 300;
 /**
  * How long the clients write over slow links before the leader is isolated, in milliseconds. A follower's command takes
- * three trips until the leader commits it, after which nobody would resend it.
+ * three trips until the leader commits it, after which nobody would resend it. With a commit offer, it takes two.
  */
 const slowWritingMs = 3 * latencyMs - 50;
 /** Exceeds the default election timeout. */

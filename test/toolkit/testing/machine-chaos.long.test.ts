@@ -38,7 +38,7 @@ afterEach(() => vi.restoreAllMocks());
 
 describe('a correct group', fullTier, () => {
   test.each([1, 2, 3])('is linearizable, with tables, rejections and earlier commands: seed %i', async (seed) => {
-    const group = await openCluster({ machine: bank, members: 5, seed });
+    const group = await openCluster({ machine: bank, earlyCommit: false, seed });
     await group.members[0]?.propose({ account: 'account 0', amount: 5 });
     const { history } = await runChaos(group, { ...chaos, seed, durationMs: 30_000 });
     const { verdict, explanation } = checkMachineHistory(history);
@@ -157,8 +157,9 @@ describe('a planted fault', fullTier, () => {
     expect(explanation).toMatch(/the read on member . is stale/);
   });
 
-  test.each([1, 2, 3])('is found by default if a resent command applies again: seed %i', async (seed) => {
-    const group = await openCluster({ machine: bank, seed });
+  // With `earlyCommit`, a follower applies an entry as it arrives, so the next leader does not append it again.
+  test.each([1, 2, 3])('is found by the default faults if a resent command applies again: seed %i', async (seed) => {
+    const group = await openCluster({ machine: bank, earlyCommit: false, seed });
     // oxlint-disable-next-line typescript/unbound-method -- called with its receiver
     const { checkSequence } = Sessions.prototype;
     vi.spyOn(Sessions.prototype, 'checkSequence').mockImplementation(function (this: Sessions, ...given) {
