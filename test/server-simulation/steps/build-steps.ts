@@ -30,8 +30,8 @@ async function loadFailingMigration(stage: Stage, site: Site): Promise<boolean> 
 }
 
 /**
- * A newcomer has another `apply` under the same version. All tabs must arrive at one state. If an earlier step is still
- * writing, the newcomer may instead halt after a second mismatch, and must report that.
+ * A newcomer has another `apply` under the same version. All tabs must arrive at one state. If somebody writes
+ * meanwhile, the newcomer may instead halt after a second mismatch, and must report that.
  */
 async function loadChangedReducer(stage: Stage, site: Site): Promise<boolean> {
   const { scheduler, report } = stage;
@@ -44,6 +44,10 @@ async function loadChangedReducer(stage: Stage, site: Site): Promise<boolean> {
   const page = stage.open(site, await stage.newBrowser(), link, { version: 1, fault: 'changed reducer' });
   const pages = [page, ...others];
   const { proposals } = site.ledger;
+  // A newcomer usually receives the state instead of the log. Its reducer then differs only at the next command.
+  if (stage.dice.chance(0.5) && (await scheduler.until(() => page.group !== null, 5000))) {
+    await Promise.race([others.find(({ isWriter }) => isWriter)?.write(), scheduler.sleep(3000)]);
+  }
   // A newcomer that starts from a snapshot has the group's state, so its first mismatch proves that its code differs.
   const mayStartFromSnapshot = (stage.plan.server.compaction?.entries ?? Infinity) < 100;
   const hasHalted = (each: Page): boolean => {
