@@ -406,7 +406,7 @@ export class Page {
   }
 
   /** Resolves with the write once it is acknowledged. */
-  write(file = ''): Promise<Write | RaftError | null> {
+  write(file = '', { maySubmit = true } = {}): Promise<Write | RaftError | null> {
     const { scheduler, report, server, earlyCommits } = this.#stage;
     const { site } = this;
     return this.call(async (group) => {
@@ -415,7 +415,7 @@ export class Page {
       try {
         const propose = () => group.propose(proposalOf(site.plan, this.build.version, write.id, file, this.#account));
         // Every other write asks for the outbox, as `submit` does.
-        const isSubmitted = write.id % 2 === 0;
+        const isSubmitted = maySubmit && write.id % 2 === 0;
         const { proposals } = group.control.replica().member.components;
         const proposed = isSubmitted ? proposals.storing(propose) : propose();
         if (site.plan.hasOutbox || isSubmitted) this.#expectDelivery(write, group);

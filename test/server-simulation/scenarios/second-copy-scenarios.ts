@@ -105,7 +105,8 @@ const loseServerCopy =
     computer.offlineUntil = scheduler.now + 1000;
     if (otherIs === 'frozen') other.process.suspend();
     const earlyResults = report.counts['early result of a learner'] ?? 0;
-    const write = await holder.write();
+    // An outbox that still has the write at the crash would send it again, and leave no loss to report.
+    const write = await holder.write('', { maySubmit: false });
     if (write === null || write instanceof RaftError) throw new Error('the page cannot write');
     const isEarly = (report.counts['early result of a learner'] ?? 0) > earlyResults;
     if (isEarly !== (kind === 'learner')) throw new Error(`the result is ${isEarly ? '' : 'not '}early`);
