@@ -54,7 +54,7 @@ export class Site {
   isManaging = false;
   /** The removals and role changes whose outcome is unknown. An outbox may deliver them when their browser returns. */
   readonly unsettledChanges: Set<{ readonly author: Browser }> = new Set();
-  /** Whether a removal or a lower role may have ended the invite behind the room's name. */
+  /** Whether a removal, a lower role or a revocation may have ended the invite behind the room's name. */
   mayBeClosedByName = false;
   /** Of the files that were proposed. */
   bytes = 0;

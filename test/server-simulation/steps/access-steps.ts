@@ -69,6 +69,8 @@ async function revokeOriginal(page: Page, stage: Stage): Promise<boolean> {
   const isOriginal = ({ text, role }: Link): boolean =>
     text !== null && role !== 'reader' && decodeInvite(text).key === undefined;
   if (site.entrance && isOriginal(site.entrance.link)) site.entrance = null;
+  // A room's name grants that link.
+  if (site.nameLink !== null) site.mayBeClosedByName = true;
   excuseUnlisted(page, isOriginal);
   const answer = await manage(page, stage, 'revoke the original link', ({ invites }) => invites.revoke(entry.id));
   if (answer === null) return false;
