@@ -406,7 +406,7 @@ export class Page {
   }
 
   /** Resolves with the write once it is acknowledged. */
-  write(file = '', { maySubmit = true } = {}): Promise<Write | RaftError | null> {
+  write(file = '', { maySubmit = true }: { readonly maySubmit?: boolean } = {}): Promise<Write | RaftError | null> {
     const { scheduler, report, server, earlyCommits } = this.#stage;
     const { site } = this;
     return this.call(async (group) => {
