@@ -145,6 +145,8 @@ export const focuses: Readonly<Record<FocusName, Focus>> = {
     ],
   },
   builds: {
+    // A newcomer that replays the log with a changed reducer needs the group's state from the server.
+    group: { newcomersSkipLog: false },
     sequences: [
       ['founder returns', 'settle', 'load a failing migration', 'keep writing', 'read everywhere'],
       ['founder returns', 'settle', 'load a changed reducer', 'write'],

@@ -136,6 +136,7 @@ export class Page {
       outbox: plan.hasOutbox || undefined,
       minDurableCopies: plan.minDurableCopies,
       compression: plan.compression,
+      snapshots: { newcomersSkipLog: plan.newcomersSkipLog },
       timing: this.browser.timing,
       earlyCommit: this.#earlyCommit,
       settings: { snapshots: { entries: plan.snapshotEntries, bytes: 4e6 } },

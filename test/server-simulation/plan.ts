@@ -27,6 +27,7 @@ export interface GroupPlan {
   readonly hasAccounts?: true;
   readonly minDurableCopies?: number;
   readonly compression?: true;
+  readonly newcomersSkipLog?: false;
   /** Whether its machine keeps the state in a database of each browser. */
   readonly isPersistent?: true;
   /** The first machine version that has `due`. */

@@ -44,8 +44,8 @@ async function loadChangedReducer(stage: Stage, site: Site): Promise<boolean> {
   const page = stage.open(site, await stage.newBrowser(), link, { version: 1, fault: 'changed reducer' });
   const pages = [page, ...others];
   const { proposals } = site.ledger;
-  // A newcomer usually receives the state instead of the log. Its reducer then differs only at the next command.
-  if (stage.dice.chance(0.5) && (await scheduler.until(() => page.group !== null, 5000))) {
+  // By default, a newcomer receives the state instead of the log. Its reducer then differs only at the next command.
+  if (site.plan.newcomersSkipLog !== false && (await scheduler.until(() => page.group !== null, 5000))) {
     await Promise.race([others.find(({ isWriter }) => isWriter)?.write(), scheduler.sleep(3000)]);
   }
   // A newcomer that starts from a snapshot has the group's state, so its first mismatch proves that its code differs.
