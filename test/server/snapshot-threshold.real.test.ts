@@ -9,7 +9,7 @@ import { runToEnd, ServerProcess } from '../cli/server-process.ts';
 import { count, counter, name, type Page, Table } from './backend/feed/feed-fixture.ts';
 import { temporaryFolder } from './hosting/fixture.ts';
 import { mount, type Mounted, polling } from './mounted.ts';
-import { board, newBrowser, type Notes, signIn, withAccounts } from './namespaces/account-fixture.ts';
+import { newBrowser, withAccounts } from './namespaces/account-fixture.ts';
 
 vi.setConfig({ testTimeout: 180_000 });
 
@@ -66,8 +66,7 @@ const untilCompacted = (server: Server, state: number): Promise<void> =>
   expect.poll(() => replayed(server, state), polling).toBeLessThan(snapshotThreshold);
 const untilRecovered = (page: Page): Promise<void> =>
   expect.poll(() => page.status().stopped?.code, polling).toBe('RECOVERED');
-const firstCommandOf = (page: Page | Notes): Promise<unknown> =>
-  page.commands({ from: 1 })[Symbol.asyncIterator]().next();
+const firstCommandOf = (page: Page): Promise<unknown> => page.commands({ from: 1 })[Symbol.asyncIterator]().next();
 const backupsIn = (directory: string): string[] =>
   readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.flotilla'));
 const lossesIn = ({ log }: Mounted): string[] =>
@@ -102,13 +101,16 @@ test('the threshold can be turned on and off for an existing directory', async (
 });
 
 test('with access control, a tenth of the threshold applies', async () => {
-  const server = await mount({ ...accounts, snapshotThreshold: 10 * snapshotThreshold });
-  await server.flotilla.open({ ...board, ...withLog });
-  const page = await signIn(server, 'editor:ann', { iceTransportPolicy: 'relay', ...withLog });
-  for (let i = 0; i < 70; i++) await page.propose('note');
+  const server = await mount({ ...usual, snapshotThreshold: 10 * snapshotThreshold });
+  const machine = defineMachine({ name: counter.name, initial: 0, may: 'editor', apply: count });
+  const page = await write(await open(server, { machine }), 1);
+  const early = await open(server, { machine });
+  expect(await firstCommandOf(early)).toMatchObject({ value: { result: 1 } });
+  early.close();
+  await write(page, 69);
   await vi.waitFor(async () => {
-    const newcomer = await signIn(server, 'editor:ben', { iceTransportPolicy: 'relay', ...withLog });
-    expect((await newcomer.read()).value).toHaveLength(70);
+    const newcomer = await open(server, { machine });
+    expect((await newcomer.read()).value).toBe(70);
     await expect(firstCommandOf(newcomer)).rejects.toMatchObject({ code: 'COMPACTED' });
   }, polling);
 });
