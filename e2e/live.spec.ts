@@ -76,7 +76,9 @@ async function addTab(page: Page): Promise<Page> {
 }
 
 async function leaderTerm(page: Page): Promise<number> {
-  const labels = await member(page, 'leader').evaluateAll((all) => all.map(({ ariaLabel }) => ariaLabel));
+  const labels = await member(page, 'leader')
+    .getByRole('button')
+    .evaluateAll((all) => all.map(({ ariaLabel }) => ariaLabel));
   return Number(/term (\d+)/.exec(labels.join())?.[1] ?? 0);
 }
 
