@@ -121,7 +121,7 @@ const require = createRequire(import.meta.url);
 export async function startYjsServer(
   data: string,
 ): Promise<Pick<LoadedServer, 'pid' | 'end'> & { readonly url: string }> {
-  const script = join(dirname(require.resolve('y-websocket/package.json')), 'bin/server.cjs');
+  const script = join(dirname(require.resolve('@y/websocket-server/package.json')), 'src/server.js');
   const port = await freePort();
   const env = { ...process.env, HOST: '127.0.0.1', PORT: String(port), YPERSISTENCE: data };
   const child = spawn(process.execPath, [script], { env, stdio: ['ignore', 'pipe', 'inherit'] });

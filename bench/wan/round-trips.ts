@@ -17,7 +17,7 @@ export interface Size {
 }
 
 const yjsServers = {
-  'y-websocket': 'node_modules/y-websocket/bin/server.cjs',
+  'y-websocket': 'node_modules/@y/websocket-server/src/server.js',
   'y-webrtc': 'node_modules/y-webrtc/bin/server.js',
 };
 
