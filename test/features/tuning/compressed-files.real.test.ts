@@ -41,16 +41,16 @@ test('a compressed export, and a file that the user has gzipped, are inspected a
 
 test('a file that is truncated, corrupt or expands too much is refused, and nothing is stored', async () => {
   const { plain, compressed } = await exported();
-  // A gzip file may consist of several members. This one is a record of 8 MiB.
   const record = Buffer.alloc(4 + 2 ** 23);
   record.writeUInt32LE(2 ** 23);
-  const member = gzipSync(record);
+  const expanding = gzipSync(Buffer.concat(Array.from({ length: 33 }, () => record)));
   const cases: readonly (readonly [Blob, string])[] = [
     [fileOf(compressed.subarray(0, -3)), 'truncated or corrupt'],
     [fileOf(compressed.map((byte, i) => (i === compressed.length - 6 ? byte ^ 1 : byte))), 'truncated or corrupt'],
     [fileOf(gzipSync(plain.subarray(0, -3))), 'the file is truncated'],
-    [fileOf(compressed, gzipSync(Buffer.alloc(2 ** 20))), 'invalid record length 0'],
-    [fileOf(...Array.from({ length: 100 }, () => member)), 'expands to more than 268435456 bytes'],
+    [fileOf(compressed, compressed), 'truncated or corrupt'],
+    [fileOf(gzipSync(Buffer.concat([plain, Buffer.alloc(2 ** 20)]))), 'invalid record length 0'],
+    [fileOf(expanding), 'expands to more than 268435456 bytes'],
   ];
   const before = await flotilla.listGroups();
   for (const [file, problem] of cases) {
