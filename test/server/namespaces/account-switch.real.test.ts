@@ -14,7 +14,7 @@ test('revokes both links from before access control, because every account can d
   await group.propose('b');
   const validRoles = (): string[] =>
     group.invites.list.filter(({ by, endedBy }) => by === null && endedBy === null).map(({ role }) => role);
-  expect(validRoles()).toEqual(['owner', 'reader']);
+  expect(validRoles()).toEqual(['editor', 'reader']);
   await group.users.setRole('ann', 'editor');
   expect(validRoles()).toEqual([]);
 });
