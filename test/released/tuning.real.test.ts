@@ -72,7 +72,8 @@ test('a server with long heartbeats exchanges compressed snapshots, and keeps a 
     if (name.startsWith('Become')) losses++;
     if (name === 'ReceiveHeartbeat') heartbeats++;
   });
-  await expect.poll(() => heartbeats, patiently).toBeGreaterThan(7);
+  // A quiet leader sends one every 4 s.
+  await expect.poll(() => heartbeats, { timeout: 60_000 }).toBeGreaterThan(7);
   expect(losses).toBe(0);
 }, 120_000);
 
