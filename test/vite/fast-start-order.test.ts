@@ -262,3 +262,16 @@ test.each([logging('second'), "import './m2.js'; import './m1.js';"])(
     expect(await compare(files, { rolldownOptions: { plugins: [addingEntry] } })).toContain('a plugin adds the entry');
   },
 );
+
+test('a build whose only entry comes from another plugin runs as it does without the plugin', async () => {
+  const addingPage: Plugin = {
+    name: 'adding the page',
+    options: (options) => ({ ...options, input: [] }),
+    buildStart() {
+      this.emitFile({ type: 'chunk', id: '/index.html' });
+    },
+  };
+  expect(await compare(randomPage(21), { rolldownOptions: { plugins: [addingPage] } })).toContain(
+    'no entry of its own',
+  );
+});
