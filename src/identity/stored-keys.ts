@@ -71,3 +71,9 @@ export function withLeaving(earlier: GroupKeys, isLeaving: boolean): GroupKeys {
   const { isLeaving: _, ...keys } = earlier;
   return isLeaving ? { ...keys, isLeaving } : keys;
 }
+
+/** A signature with an invite's key, by which a browser joins a group with access control. */
+export interface InviteProof {
+  readonly invite: InviteId;
+  readonly proof: Uint8Array;
+}

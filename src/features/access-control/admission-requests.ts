@@ -5,15 +5,16 @@
  */
 import { votersOf } from '../../core/configuration.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';
-import { sign, type KeyPair } from '../../identity/crypto.ts';
+import type { InviteProof } from '../../identity/stored-keys.ts';
+import type { KeyPair } from '../../identity/crypto.ts';
 import type { HostId, InviteId } from '../../ids.ts';
 import type { AdmissionDenial } from '../../transport/transport.ts';
 import { removed, uninvited } from './admission-denials.ts';
 import type { AdmissionGateInit } from './admission-gate-init.ts';
 import { readToken } from './admission-token.ts';
 import { joinDelayMs } from './join-decisions.ts';
-import { joinStatement } from './table/operations.ts';
-import { countRecoveries, type TokenFields, writeToken, tokenStatement } from './token-fields.ts';
+import { proveInvite } from './keys/invite-proof.ts';
+import { countRecoveries, writeToken, tokenStatement } from './token-fields.ts';
 
 /** How many denials are answered with our invite. Several may be in flight before the first answer arrives. */
 const maxRetries = 4;
@@ -142,9 +143,7 @@ export class AdmissionRequests {
     return terms?.isForDevice === false && terms.role === table()?.authorOf(browser.id)?.role;
   }
 
-  async #join({ privateKey, publicKey }: KeyPair): Promise<TokenFields['join']> {
-    const { group, browser } = this.#init;
-    const proof = await sign(privateKey, joinStatement(group, { device: browser.id, name: '' }));
-    return { invite: toBase64Url(publicKey) as InviteId, proof };
+  #join(keys: KeyPair): Promise<InviteProof> {
+    return proveInvite(keys, this.#init.group, this.#init.browser.id);
   }
 }

@@ -1,13 +1,12 @@
 /** Proposes the `join` of each new device that presents an invite to `AdmissionGate`, and waits for the result. */
-import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
+import { toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
-import { verify } from '../../identity/crypto.ts';
 import type { HostId } from '../../ids.ts';
 import type { AdmissionDenial } from '../../transport/transport.ts';
 import { removed, removedAccount, unavailable, uninvited } from './admission-denials.ts';
 import type { AdmissionGateInit } from './admission-gate-init.ts';
 import { inviteKeys, noInviteKey } from './keys/invite-key.ts';
-import { joinStatement } from './table/operations.ts';
+import { verifyInvite } from './keys/invite-proof.ts';
 import type { JoinOperation } from './token-fields.ts';
 
 /**
@@ -51,8 +50,7 @@ export class JoinDecisions {
 
   async #decide(browser: HostId, join: JoinOperation): Promise<AdmissionDenial | null> {
     const { group, clock, changes, member, table, act, calendar } = this.#init;
-    const key = fromBase64Url(join.invite);
-    if (!(await verify(key, join.proof, joinStatement(group, join)))) return uninvited;
+    if (!(await verifyInvite(join, group, browser))) return uninvited;
     const isRemoved = (table()?.backend ?? null) !== null && table()?.wasRemoved(browser) === true;
     const isAccount = isRemoved && toBase64Url((await inviteKeys(group, noInviteKey)).publicKey) === join.invite;
     const isListed = (): boolean => (table()?.device(browser) ?? null) !== null;

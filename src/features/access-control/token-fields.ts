@@ -2,6 +2,7 @@
 import { toBase64Url } from '../../encoding/base64url.ts';
 import { encode } from '../../encoding/msgpack.ts';
 import { type Generation, generationFields } from '../../identity/group-generation.ts';
+import type { InviteProof } from '../../identity/stored-keys.ts';
 import type { GroupId, HostId } from '../../ids.ts';
 import type { Operation, SecretName } from './table/operations.ts';
 
@@ -23,7 +24,7 @@ export interface SignedRecovery {
 export interface TokenFields {
   readonly key: Uint8Array;
   readonly signature: Uint8Array;
-  readonly join: Pick<JoinOperation, 'invite' | 'proof'> | null;
+  readonly join: InviteProof | null;
   /** The hash of the sender's latest group secret. The sender asks its peers to prove that they know this secret. */
   readonly last: SecretName | null;
   /** Proof that the sender knows the latest secret of the host that it is responding to, or null. */

@@ -10,6 +10,8 @@ import {
 import { configurationFields, readConfiguration } from '../../encoding/configuration.ts';
 import { FieldReader } from '../../encoding/field-reader.ts';
 import { decode, encode } from '../../encoding/msgpack.ts';
+import { signatureBytes } from '../../identity/crypto.ts';
+import { type InviteProof, isInvite } from '../../identity/stored-keys.ts';
 import { isMemberId } from '../../ids.ts';
 
 /** The size at which a part ends. A single entry can be larger. */
@@ -24,6 +26,8 @@ export interface LogOutline {
   readonly commit: Index;
   /** The last entry of each term, in order. */
   readonly termEnds: readonly LogPosition[];
+  /** The sender's invite. A server that has lost the sender's `join` cannot verify it in a snapshot (P26). */
+  readonly invite?: InviteProof | undefined;
 }
 
 export function outlineOf({ start, snapshot = null, hardState, entries }: PersistentState): LogOutline {
@@ -63,12 +67,13 @@ const readSnapshot = (fields: FieldReader): Snapshot => ({
   checksum: fields.integer(),
 });
 
-export function encodeOutline({ start, snapshot, commit, termEnds }: LogOutline): Uint8Array {
+export function encodeOutline({ start, snapshot, commit, termEnds, invite }: LogOutline): Uint8Array {
   return encode([
     startFields(start),
     snapshot && [...startFields(snapshot), snapshot.id, snapshot.bytes, snapshot.checksum],
     commit,
     termEnds.map(({ index, term }) => [index, term]),
+    ...(invite === undefined ? [] : [invite.invite, invite.proof]),
   ]);
 }
 
@@ -80,6 +85,9 @@ export function decodeOutline(data: Uint8Array): LogOutline {
     snapshot: fields.takeNull() ? null : fields.record(readSnapshot),
     commit: fields.integer(),
     termEnds: fields.list((list) => list.record(readPosition)),
+    ...(fields.remaining > 0 && {
+      invite: { invite: fields.text(isInvite), proof: fields.bytes(signatureBytes).slice() },
+    }),
   };
   const { start, snapshot, commit, termEnds } = outline;
   const isOrdered = termEnds.every(({ index, term }, i) => {

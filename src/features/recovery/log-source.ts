@@ -52,8 +52,11 @@ export class LogSource implements GroupFeature {
     if (outlined !== undefined && part === 'entries') return { part, at, data: encodeEntries(outlined.state, at) };
     if (outlined !== undefined && part === 'snapshot') return { part, at, data: await outlined.read(at, partBytes) };
     const log = (await this.#readStore()) ?? { state: emptyState([]), read: noSnapshot };
+    const prover = this.#context.features.find((feature) => feature.proveInvite !== undefined);
+    // A log without a snapshot has the signed `join` itself.
+    const invite = log.state.snapshot ? await prover?.proveInvite?.() : undefined;
     this.#outlined.set(link, log);
-    return { part: 'outline', at: 0, data: encodeOutline(outlineOf(log.state)) };
+    return { part: 'outline', at: 0, data: encodeOutline({ ...outlineOf(log.state), invite }) };
   }
 
   /** Returns null if an earlier recovery has left the store behind. */

@@ -112,10 +112,14 @@ export class Browsers extends Tabs {
     return this.replicaOf(number).member;
   }
 
-  replicaOf(number: number): GroupReplica {
+  groupOf(number: number): LocalGroup {
     const local = this.#open[number];
     if (local === undefined) throw new Error(`browser ${number} has no group open`);
-    return local.replicas.networked;
+    return local;
+  }
+
+  replicaOf(number: number): GroupReplica {
+    return this.groupOf(number).replicas.networked;
   }
 
   user(number: number): PersonId {

@@ -3,6 +3,7 @@
  * are several after a rollback, and if a browser has entries that a later leader has overwritten.
  */
 import type { Index } from '../../../core/types.ts';
+import { verifyInvite } from '../../../features/access-control/keys/invite-proof.ts';
 import { commonIndex, outlineOf } from '../../../features/recovery/log-parts.ts';
 import type { Backup } from '../../../features/recovery/new-generation.ts';
 import type { HostIdentity } from '../../../identity/host-keys.ts';
@@ -11,7 +12,7 @@ import type { CarriedRights } from './carried-rights.ts';
 import type { RightsCheckpoint } from '../catalog/checkpoint.ts';
 import type { CollectedLog } from './log-collection.ts';
 import { mergeRights, orderForRights } from './merge-rights.ts';
-import { recoveryAccess } from './recovery-access.ts';
+import { accessByInvite, recoveryAccess } from './recovery-access.ts';
 import { lastIndexOf, replay, type Replayed } from './store-replay.ts';
 import { isMoreUpToDate, withoutOverwrittenTail } from './uncommitted-tail.ts';
 import { deviceOf } from '../../../features/access-control/table/operations.ts';
@@ -65,7 +66,7 @@ export async function findBranches(own: ServerCopy, collected: readonly Collecte
   const trusted = offers.filter(({ access }) => access === 'writer');
   const branches = await branchesOf(own, trusted);
   const accepted: typeof offers = [];
-  for (const offer of offers) if (await isAccepted(own, offer, branches.rights)) accepted.push(offer);
+  for (const offer of offers) if (await isAccepted(own, offer, branches)) accepted.push(offer);
   const isSame = accepted.length === trusted.length && accepted.every(({ access }) => access === 'writer');
   return isSame ? branches : branchesOf(own, accepted);
 }
@@ -73,8 +74,8 @@ export async function findBranches(own: ServerCopy, collected: readonly Collecte
 /** Decides again about a log, with the permissions that the logs of the known writers have added. */
 async function isAccepted(
   { identity, group, checkpoint }: ServerCopy,
-  { device, log, access: before, authorization, isVerifiable }: CollectedLog & { readonly log: Backup },
-  rights: CarriedRights | null,
+  { device, log, access: before, authorization, isVerifiable, invite }: CollectedLog & { readonly log: Backup },
+  { rights, all: [trusted] }: Branches,
 ): Promise<boolean> {
   if (rights === null) return before === 'writer';
   const access = recoveryAccess(rights, device, authorization);
@@ -83,9 +84,13 @@ async function isAccepted(
   const claimed = recoveryAccess(table, device, authorization);
   // Ignoring the log that has the device's own demotion would undo that demotion.
   if (before === 'writer' && (claimed === access || access === 'unknown')) return true;
-  // A device that has joined since by invite proves that with signed entries. Only `authorize` admits an account.
+  // A device that has joined since by invite must prove that. Only `authorize` admits an account.
   const isLater = (table.device(device)?.since ?? 0) > (checkpoint?.index ?? 0);
-  return access === 'unknown' && claimed === 'writer' && isVerifiable && isLater && table.accountOf(device) === null;
+  if (access !== 'unknown' || claimed !== 'writer' || !isLater || table.accountOf(device) !== null) return false;
+  if (isVerifiable) return true;
+  // A newcomer's snapshot has replaced its signed `join` (K16).
+  if (invite === undefined || !(await verifyInvite(invite, group, device))) return false;
+  return accessByInvite(rights, invite.invite, trusted.machine.time ?? 0) === 'writer';
 }
 
 async function branchesOf(own: ServerCopy, offers: readonly { readonly log: Backup }[]): Promise<Branches> {

@@ -36,6 +36,10 @@ export class LogDownload {
     }
   }
 
+  get invite(): LogOutline['invite'] {
+    return this.#outline.invite;
+  }
+
   /** Returns whether the received bytes exceed a size limit, which exempts sessions (K13). */
   exceeds(limit: number): boolean {
     return this.receivedBytes - exemptBytes(this.#sessions?.sessionBytes(this.#snapshotBytes) ?? 0, limit) > limit;

@@ -1,6 +1,7 @@
-/** Decides whose log a recovery accepts: by the newest known permissions, or by `authorize` (P26). */
+/** Decides whose log a recovery accepts: by the newest known permissions, by `authorize`, or by an invite (P26). */
 import type { AccessTable } from '../../../features/access-control/table/access-table.ts';
-import type { HostId, PersonId } from '../../../ids.ts';
+import { NotAllowed } from '../../../features/access-control/table/operations.ts';
+import type { HostId, InviteId, PersonId } from '../../../ids.ts';
 import type { Role } from '../../../machine/author.ts';
 
 /** What `authorize` has returned for a device that the server could not sign in, because the group has no quorum. */
@@ -21,6 +22,17 @@ export function recoveryAccess(table: AccessTable | null, device: HostId, author
     return author === null ? 'unknown' : accessByRole(author.role);
   }
   return accountAccess(table, authorized);
+}
+
+/** Returns the access that a `join` with this invite would give a new device at the group's `time`. */
+export function accessByInvite(table: AccessTable, id: InviteId, time: number): RecoveryAccess {
+  try {
+    const { isForDevice, by, role } = table.checkInvite(id, { time, wallTime: 0 });
+    return accessByRole((isForDevice && by !== null ? table.user(by)?.role : null) ?? role);
+  } catch (error) {
+    if (error instanceof NotAllowed) return 'unknown';
+    throw error;
+  }
 }
 
 /** Returns the access that a sign-in would give an account. */

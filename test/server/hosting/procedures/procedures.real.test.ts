@@ -203,26 +203,32 @@ test('P26 a restore takes the log of an account that `authorize` lets write, and
   await expect.poll(() => lossesIn(server), polling).toEqual([message.split('Lost commands: ')[1]]);
 });
 
-test('P26 a restore takes the log of a browser that has joined by invite since the backup', async () => {
-  let invite = '';
-  const { server: first, loseDisk } = await withEarlyBackup(
-    async (group) => (invite = await group.invites.create({ role: 'editor' })),
-  );
-  const options = {
-    machine: notes,
-    invite,
-    server: first.flotilla.address(board.name),
-    token: () => 'guest',
-    database: await newBrowser(),
-  };
-  const before = await joinGroup(options);
-  await before.propose('kept');
-  before.close();
-  const server = await loseDisk();
-  // With `waiting`, the call would reject with RECOVERED if it did not open the stored state.
-  await stopsWith(await joinGroup({ ...options, waiting: () => undefined }), 'RECOVERED');
-  expect((await server.flotilla.open(board)).state).toMatchObject([{ text: 'kept' }]);
-});
+test.each(['the log', 'a snapshot'])(
+  'P26 a restore takes the log of a browser that has joined since the backup, and received %s',
+  async (received) => {
+    let invite = '';
+    const { server: first, loseDisk } = await withEarlyBackup(
+      async (group) => (invite = await group.invites.create({ role: 'editor' })),
+    );
+    const options = {
+      machine: notes,
+      invite,
+      server: first.flotilla.address(board.name),
+      token: () => 'guest',
+      database: await newBrowser(),
+    };
+    // A server takes the state for a newcomer from a member that has the group open.
+    if (received === 'a snapshot') await (await first.flotilla.open(board)).propose('earlier');
+    const before = await joinGroup(options);
+    await before.propose('kept');
+    expect(before.metrics().counters.snapshotsInstalled).toBe(received === 'a snapshot' ? 1 : 0);
+    before.close();
+    const server = await loseDisk();
+    // With `waiting`, the call would reject with RECOVERED if it did not open the stored state.
+    await stopsWith(await joinGroup({ ...options, waiting: () => undefined }), 'RECOVERED');
+    expect((await server.flotilla.open(board)).state.at(-1)).toMatchObject({ text: 'kept' });
+  },
+);
 
 test('I4 a browser whose invite a rollback has lost reports its commands', async () => {
   const { store, copy } = stores.directory();
