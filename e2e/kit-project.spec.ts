@@ -69,7 +69,7 @@ const failingTest = `
 
   test.use({ javaScriptEnabled: false });
 
-  test('a clock in the reducer', async ({ cluster }) => {
+  test('a reducer that reads its address', async ({ cluster }) => {
     const group = await cluster({ machine: poker, url: '/' });
     const [a, b] = group.members;
     await group.kill(a);
@@ -143,7 +143,8 @@ test("the guide's tests pass in Chromium, and are skipped with the reason in oth
 });
 
 test("a failed test's report has its cause, and a screenshot and a trace of each member @alone", async () => {
-  edit('app/poker.ts', 'endsAt: time +', 'endsAt: Date.now() +');
+  // Each member has its own host name.
+  edit('app/poker.ts', 'endsAt: time +', 'endsAt: location.hostname.charCodeAt(0) + time +');
   const [failed] = await runTests([failingTest]);
   const { error, stderr = [], attachments = [] } = failed?.results[0] ?? {};
   expect(error?.message).toContain('round.endsAt');
