@@ -126,6 +126,18 @@ export function writeInBackend(stage: Stage, site: Site, at?: ServerProcess | nu
   );
 }
 
+/** Creates an invite for editors. Resolves with null unless the backend is the group's only owner. */
+export function inviteAsOnlyOwner(stage: Stage, site: Site): Promise<{ link: Link; made: Acknowledgement } | null> {
+  return handle(stage, site, async ({ me, users, invites }) => {
+    if (me?.role !== 'owner' || users.list.filter(({ role }) => role === 'owner').length > 1) return null;
+    const text = await invites.create({ role: 'editor' });
+    const terms = { role: 'editor', isSingleUse: false, until: Infinity } as const;
+    stage.report.tell(`${author} has made an invite, as the only owner of ${site.name}`);
+    const link = site.rights.addLink({ ...terms, text, knownAt: stage.scheduler.now });
+    return { link, made: acknowledgeInServer(stage, site) };
+  });
+}
+
 /** Creates the group, or opens the one that an earlier attempt has left. Resolves with the links that it hands out. */
 export function createInBackend(stage: Stage, site: Site): Promise<{ founder: Link; entrance: Link } | null> {
   const hasAccessControl = site.plan.accessControlFrom === 1;

@@ -1,7 +1,7 @@
 /** Invariant 4, liveness: the faults stop, and then each group must work. */
 import { RaftError } from '../../src/errors.ts';
 import { idsIn } from './application.ts';
-import { readInBackend, writeInBackend } from './backend-requests.ts';
+import { inviteAsOnlyOwner, readInBackend, writeInBackend } from './backend-requests.ts';
 import type { Browser } from './browser.ts';
 import { importCopy } from './imported-copy.ts';
 import type { Write } from './model/ledger.ts';
@@ -306,7 +306,10 @@ async function reunite(stage: Stage, site: Site): Promise<void> {
     const terms = { role: 'editor', isSingleUse: false, until } as const;
     site.entrance = await insist(stage, site, 'no owner can make an invite', () => {
       const owner = keptWith((role) => role === 'owner');
-      return owner && invite(owner, stage, terms);
+      if (owner !== undefined) return invite(owner, stage, terms);
+      // A recovery drops all browsers, so the backend can add roles to its group before any of them has joined again.
+      const mayBeAlone = site.plan.isCreatedByBackend && site.plan.accessControlFrom === 2 && site.recoveries.size > 0;
+      return mayBeAlone ? inviteAsOnlyOwner(stage, site) : undefined;
     });
   }
   await insist(stage, site, 'the server does not keep the group', async () => {
