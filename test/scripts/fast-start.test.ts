@@ -171,9 +171,10 @@ test.each([
   interface Hook {
     handler: (this: object, argument: object) => object;
   }
-  const plugin = fastStart()[1] as unknown as { configResolved: Hook; outputOptions: Hook };
+  const plugin = fastStart()[1] as unknown as { configResolved: Hook; options: Hook; outputOptions: Hook };
   const warnings: string[] = [];
   plugin.configResolved.handler({ plugins: [], logger: { warnOnce: (message: string) => warnings.push(message) } });
+  plugin.options.handler({ input: 'index.html' });
   const output = plugin.outputOptions.handler.call({ meta: { rolldownVersion: '1.0.0', viteVersion } }, {});
   expect('codeSplitting' in output).toBe(isAdded);
   expect(warnings.join().includes('needs Vite 8.2')).toBe(!isAdded);
