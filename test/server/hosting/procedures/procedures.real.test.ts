@@ -226,7 +226,8 @@ test.each(['the log', 'a snapshot'])(
     const server = await loseDisk();
     // With `waiting`, the call would reject with RECOVERED if it did not open the stored state.
     await stopsWith(await joinGroup({ ...options, waiting: () => undefined }), 'RECOVERED');
-    expect((await server.flotilla.open(board)).state.at(-1)).toMatchObject({ text: 'kept' });
+    const texts = (await server.flotilla.open(board)).state.map(({ text }) => text);
+    expect(texts).toEqual(received === 'a snapshot' ? ['earlier', 'kept'] : ['kept']);
   },
 );
 

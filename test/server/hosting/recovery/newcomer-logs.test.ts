@@ -1,10 +1,12 @@
 /** Whose log a recovery accepts if the server has lost its sender's `join`, and a snapshot has replaced that entry. */
 import { expect, test } from 'vitest';
 import { AccessControlFeature } from '../../../../src/features/access-control/access-control-feature.ts';
+import { tableOf } from '../../../../src/features/access-control/member/access-policy.ts';
 import { copyLogOf } from '../../../../src/features/recovery/running-log.ts';
 import { makeIdentity } from '../../../../src/identity/host-keys.ts';
 import { findBranches } from '../../../../src/server/hosting/recovery/branches.ts';
 import { CarriedRights } from '../../../../src/server/hosting/recovery/carried-rights.ts';
+import { accessByInvite } from '../../../../src/server/hosting/recovery/recovery-access.ts';
 import { replay } from '../../../../src/server/hosting/recovery/store-replay.ts';
 import { Browsers } from '../../../features/access-control/browsers.ts';
 
@@ -17,6 +19,7 @@ test.each([
   { invite: 'signed for another browser', isAccepted: false },
   { invite: 'for readers, although the snapshot lists an editor', isAccepted: false },
   { invite: 'revoked', isAccepted: false },
+  { invite: 'expired', isAccepted: false },
   { invite: 'unknown', isAccepted: false },
 ] as const)('P26 a recovery takes a newcomer whose invite is $invite: $isAccepted', async ({ invite, isAccepted }) => {
   const browsers = new Browsers();
@@ -50,13 +53,17 @@ test.each([
   const at = { index: backup.state.entries.length + 1, time: 0, wallTime: 0 };
   if (invite === 'revoked')
     table.act({ kind: 'revoke', invite: proof.invite }, { id: browsers.user(0), role: 'owner' }, at);
+  if (invite === 'expired') {
+    const terms = table.invite(proof.invite) ?? expect.fail();
+    table.invitesById.set(terms.id, { ...terms, until: 1 });
+  }
   const checkpoint = { generation: [], index: at.index, version: 1, table: table.encode() };
   const own = {
     identity,
     group: owner.id,
     log: backup,
     isRolledBack: true,
-    checkpoint: invite === 'revoked' ? checkpoint : null,
+    checkpoint: invite === 'revoked' || invite === 'expired' ? checkpoint : null,
   };
   const offer = {
     device: browsers.host(1),
@@ -67,4 +74,17 @@ test.each([
   } as const;
   const { all } = await findBranches(own, [{ ...offer, invite: invite === 'not presented' ? undefined : proof }]);
   expect(all.some((branch) => branch.log.state === log.state)).toBe(isAccepted);
+});
+
+test.each([
+  ['editor', 'writer'],
+  ['reader', 'reader'],
+] as const)('P26 the device link of a user with the role %s shows the access of a %s', async (role, access) => {
+  const browsers = new Browsers();
+  const [owner = expect.fail(), user = expect.fail()] = await browsers.users(2);
+  await browsers.outcome(owner.users.setRole(browsers.user(1), role));
+  await browsers.outcome(user.users.linkDevice());
+  const table = tableOf(browsers.memberOf(1)) ?? expect.fail();
+  const { id } = table.invites.find(({ isForDevice }) => isForDevice) ?? expect.fail();
+  expect(accessByInvite(table, id, 0)).toBe(access);
 });
