@@ -2,7 +2,9 @@
  * The key material that a browser stores in its record of an access-controlled group, and the checks of its format.
  * Stores, frames and invite links contain these values, so every page must be able to parse them.
  */
+import type { FieldReader } from '../encoding/field-reader.ts';
 import type { InviteId } from '../ids.ts';
+import { signatureBytes } from './crypto.ts';
 
 /** A rotating secret of an access-controlled group, encoded as a string. */
 export type GroupSecret = string & { readonly __brand: 'GroupSecret' };
@@ -76,4 +78,9 @@ export function withLeaving(earlier: GroupKeys, isLeaving: boolean): GroupKeys {
 export interface InviteProof {
   readonly invite: InviteId;
   readonly proof: Uint8Array;
+}
+
+/** @throws RangeError for malformed fields */
+export function readInviteProof(fields: FieldReader): InviteProof {
+  return { invite: fields.text(isInvite), proof: fields.bytes(signatureBytes).slice() };
 }

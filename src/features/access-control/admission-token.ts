@@ -5,7 +5,7 @@ import { decode } from '../../encoding/msgpack.ts';
 import { bufferSource, publicKeyBytes, signatureBytes, verify } from '../../identity/crypto.ts';
 import { type Generation, readGeneration } from '../../identity/group-generation.ts';
 import { hostIdOf } from '../../identity/host-keys.ts';
-import { isInvite } from '../../identity/stored-keys.ts';
+import { readInviteProof } from '../../identity/stored-keys.ts';
 import { type GroupId, hasLinkMark, type HostId, isGroupId } from '../../ids.ts';
 import { isSecret } from './table/operations.ts';
 import { type JoinOperation, type SignedRecovery, type TokenFields, tokenStatement } from './token-fields.ts';
@@ -33,11 +33,11 @@ export function readToken(text: string): TokenFields | null {
     return {
       key: fields.bytes(publicKeyBytes),
       signature: fields.bytes(signatureBytes),
-      join: fields.takeNull() ? null : fields.record(readJoin),
+      join: fields.takeNull() ? null : fields.record(readInviteProof),
       last: fields.textOrNull(isSecret),
       proof: fields.bytesOrNull(proofBytes),
       recoveries: { total: count(), unsigned: count() },
-      fallback: fields.remaining > 0 ? fields.record(readJoin) : null,
+      fallback: fields.remaining > 0 ? fields.record(readInviteProof) : null,
       ...(fields.remaining > 0 && { linkRecovery: readRecovery(fields) }),
       ...(fields.remaining > 0 && { lastRecoveries: fields.record(readGeneration) }),
     };
@@ -88,8 +88,4 @@ function readRecovery(fields: FieldReader): SignedRecovery | null {
   const ids = fields.list((list) => list.text(isGroupId));
   const proof = fields.bytes(publicKeyBytes + signatureBytes);
   return ids.length === 0 ? null : { ids, proof };
-}
-
-function readJoin(fields: FieldReader): Pick<JoinOperation, 'invite' | 'proof'> {
-  return { invite: fields.text(isInvite), proof: fields.bytes(signatureBytes) };
 }

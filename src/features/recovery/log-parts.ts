@@ -10,8 +10,7 @@ import {
 import { configurationFields, readConfiguration } from '../../encoding/configuration.ts';
 import { FieldReader } from '../../encoding/field-reader.ts';
 import { decode, encode } from '../../encoding/msgpack.ts';
-import { signatureBytes } from '../../identity/crypto.ts';
-import { type InviteProof, isInvite } from '../../identity/stored-keys.ts';
+import { type InviteProof, readInviteProof } from '../../identity/stored-keys.ts';
 import { isMemberId } from '../../ids.ts';
 
 /** The size at which a part ends. A single entry can be larger. */
@@ -85,9 +84,7 @@ export function decodeOutline(data: Uint8Array): LogOutline {
     snapshot: fields.takeNull() ? null : fields.record(readSnapshot),
     commit: fields.integer(),
     termEnds: fields.list((list) => list.record(readPosition)),
-    ...(fields.remaining > 0 && {
-      invite: { invite: fields.text(isInvite), proof: fields.bytes(signatureBytes).slice() },
-    }),
+    ...(fields.remaining > 0 && { invite: readInviteProof(fields) }),
   };
   const { start, snapshot, commit, termEnds } = outline;
   const isOrdered = termEnds.every(({ index, term }, i) => {
