@@ -5,7 +5,7 @@ import { WebSocket } from 'ws';
 import { newBrowser, openVisitor, type Visitor } from '../scripts/shared/serve-process.ts';
 import type { Group } from '../src/group/group.ts';
 import { signalingOf } from '../src/identity/invite.ts';
-import { defineMachine } from '../src/machine/reducer.ts';
+import { defineMachine } from '../src/machine/define/reducer.ts';
 
 const pagesPerRoom = 3;
 const text = 'x'.repeat(100);

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { middleOf } from '../scripts/shared/figures.ts';
 import type { Group } from '../src/group/group.ts';
 import { signalingOf } from '../src/identity/invite.ts';
-import { defineMachine } from '../src/machine/reducer.ts';
+import { defineMachine } from '../src/machine/define/reducer.ts';
 import { countingPage, type CountingPage } from '../test/server/edge/counting-page.ts';
 import type { Measure } from './measure.ts';
 import { startWorker } from './start-worker.ts';

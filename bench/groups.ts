@@ -5,7 +5,7 @@
 import { createSignalingServer } from '../signaling-server/index.ts';
 import type { Group } from '../src/group/group.ts';
 import type { Host } from '../src/host/host.ts';
-import { defineMachine } from '../src/machine/reducer.ts';
+import { defineMachine } from '../src/machine/define/reducer.ts';
 import { openNodeHost } from '../src/node/index.ts';
 import type { Measure } from './measure.ts';
 import { step, until, wait } from './watchdog.ts';

@@ -11,7 +11,7 @@ import { newBrowser, openVisitor, ServeProcess } from '../scripts/shared/serve-p
 import type { Group } from '../src/group/group.ts';
 import type { Host } from '../src/host/host.ts';
 import { decodeInvite, signalingOf } from '../src/identity/invite.ts';
-import { defineMachine } from '../src/machine/reducer.ts';
+import { defineMachine } from '../src/machine/define/reducer.ts';
 
 export interface Room {
   /** Sets a key in a shared map. The pages take turns. */

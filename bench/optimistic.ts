@@ -1,8 +1,8 @@
 /** Measures reading the optimistic state with pending commands after a commit. The baseline is the reducer alone. */
 import type { NodeId } from '../src/core/types.ts';
 import { Table } from '../src/encoding/immutable-sorted-map.ts';
-import { encodeCommand } from '../src/machine/log-command.ts';
-import { type Applied, defineMachine } from '../src/machine/reducer.ts';
+import { encodeCommand } from '../src/machine/log/log-command.ts';
+import { type Applied, defineMachine } from '../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../src/machine/replicated-machine.ts';
 import { OptimisticState } from '../src/member/commands/optimistic-state.ts';
 import type { ProposalHandle } from '../src/member/commands/proposal.ts';

@@ -1,10 +1,10 @@
 /** Measures what a seal adds to a command that reads a weekday. The baseline is the same command without a seal. */
 import type { NodeId } from '../src/core/types.ts';
-import { hostRegion } from '../src/machine/host-region.ts';
+import { hostRegion } from '../src/machine/environment/host-region.ts';
 import { CommandContext } from '../src/machine/machine.ts';
-import { defineMachine } from '../src/machine/reducer.ts';
-import { withSeal } from '../src/machine/rules-scope.ts';
-import type { Seal } from '../src/machine/seal.ts';
+import { defineMachine } from '../src/machine/define/reducer.ts';
+import { withSeal } from '../src/machine/environment/rules-scope.ts';
+import type { Seal } from '../src/machine/environment/seal.ts';
 import { type Measure, timed } from './measure.ts';
 
 /** Short enough that other processes interrupt few rounds. */

@@ -5,7 +5,7 @@ import { compileServe, newBrowser, openVisitor, ServeProcess, type Visitor } fro
 import { forEachAtOnce } from '../scripts/shared/signaling-clients.ts';
 import type { Group } from '../src/group/group.ts';
 import { signalingOf } from '../src/identity/invite.ts';
-import { defineMachine } from '../src/machine/reducer.ts';
+import { defineMachine } from '../src/machine/define/reducer.ts';
 import type { Measure, Report } from './measure.ts';
 import { step, temporaryFolder, until, wait } from './watchdog.ts';
 

@@ -3,9 +3,9 @@
  * step.
  */
 import { Table } from '../src/encoding/immutable-sorted-map.ts';
-import { defineMachine } from '../src/machine/reducer.ts';
+import { defineMachine } from '../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../src/machine/replicated-machine.ts';
-import { splitIntoChunks, SectionReader } from '../src/machine/snapshot-stream.ts';
+import { splitIntoChunks, SectionReader } from '../src/machine/snapshot/snapshot-stream.ts';
 import type { Measure } from './measure.ts';
 
 const partBytes = 60 * 1024;

@@ -5,9 +5,9 @@
 import type { Figure } from '../scripts/shared/figures.ts';
 import type { Entry, NodeId } from '../src/core/types.ts';
 import { Table } from '../src/encoding/immutable-sorted-map.ts';
-import { encodeCommand, encodeLogCommand, sessionId } from '../src/machine/log-command.ts';
+import { encodeCommand, encodeLogCommand, sessionId } from '../src/machine/log/log-command.ts';
 import type { MachineDefinition } from '../src/machine/machine.ts';
-import { type Applied, defineMachine } from '../src/machine/reducer.ts';
+import { type Applied, defineMachine } from '../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../src/machine/replicated-machine.ts';
 import { timed } from './measure.ts';
 

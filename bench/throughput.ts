@@ -1,8 +1,8 @@
 /** Commands through three members in one process: a steady stream, and many at once. */
 import { Table } from '../src/encoding/immutable-sorted-map.ts';
-import { defineByteMachine } from '../src/machine/define-byte-machine.ts';
+import { defineByteMachine } from '../src/machine/define/define-byte-machine.ts';
 import type { MachineDefinition } from '../src/machine/machine.ts';
-import { defineMachine } from '../src/machine/reducer.ts';
+import { defineMachine } from '../src/machine/define/reducer.ts';
 import { quantile } from '../scripts/shared/figures.ts';
 import type { Measure } from './measure.ts';
 import { ThreeMembers } from '../test/member/three-members.ts';

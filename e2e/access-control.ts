@@ -1,7 +1,7 @@
 /** Test machines with access control, in which every command is checked against `may`. */
 import type { PersonId } from '../src/index.ts';
 import type { MachineDefinition } from '../src/machine/machine.ts';
-import { defineMachine } from '../src/machine/reducer.ts';
+import { defineMachine } from '../src/machine/define/reducer.ts';
 
 /** The state of a tic-tac-toe game. The first two users who move become the players. */
 export interface Game {

@@ -1,5 +1,5 @@
 /** The library in bare pages, over real WebRTC and IndexedDB. */
-import { decodeLogCommand, isCommand } from '../src/machine/log-command.ts';
+import { decodeLogCommand, isCommand } from '../src/machine/log/log-command.ts';
 import { decodeEntries, decodeJournal, isFencingRecord } from '../src/storage/record-format.ts';
 import { expect, test } from './fixtures.ts';
 import { type ListMember, openBeside } from './library.ts';

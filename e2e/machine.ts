@@ -1,6 +1,6 @@
 /** The state machine of the browser tests, in two versions. */
 import type { MachineDefinition } from '../src/machine/machine.ts';
-import { defineMachine } from '../src/machine/reducer.ts';
+import { defineMachine } from '../src/machine/define/reducer.ts';
 
 export type ListMachine = MachineDefinition<readonly string[], string | Uint8Array, number>;
 

@@ -3,7 +3,7 @@ import { deriveCredentials } from '../src/identity/derived-keys.ts';
 import { decodeInvite } from '../src/identity/invite.ts';
 import { hostOf } from '../src/ids.ts';
 import type { NodeId } from '../src/index.ts';
-import type { SessionId } from '../src/machine/log-command.ts';
+import type { SessionId } from '../src/machine/log/log-command.ts';
 import { expect, test } from './fixtures.ts';
 import { type Intruder, intrude, newSigner } from './intruder.ts';
 import type { ListMember } from './library.ts';

@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { openBrowser } from '../scripts/shared/chromium.ts';
 import { serve } from '../scripts/shared/pages.ts';
-import type { GroupRegion } from '../src/machine/seal.ts';
+import type { GroupRegion } from '../src/machine/environment/seal.ts';
 import type * as Probes from '../test/machine/region-probes.ts';
 import { Firefox, type FirefoxTab } from './firefox.ts';
 import { expect, test } from './fixtures.ts';

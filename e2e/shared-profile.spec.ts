@@ -4,7 +4,7 @@ import { createServer as createHttpServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { BrowserContext, Page } from 'playwright/test';
 import type { Group } from '../src/group/group.ts';
-import { defineMachine } from '../src/machine/reducer.ts';
+import { defineMachine } from '../src/machine/define/reducer.ts';
 import { createServer, notNow } from '../src/server/index.ts';
 import { unsealed } from '../test/released/unsealed.ts';
 import { expect, test } from './fixtures.ts';

@@ -7,7 +7,7 @@ import { DateTime, Settings } from 'luxon';
 import { createElement, type FunctionComponent } from 'react';
 import { renderToStaticMarkup } from 'react-dom/server';
 import { assert, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { utcRegion, withRegion } from '../src/machine/region.ts';
+import { utcRegion, withRegion } from '../src/machine/environment/region.ts';
 
 /** Imports the code block of `guide` that exports `name`. */
 async function recipe(guide: string, name: string): Promise<unknown> {

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { RaftError, type RaftErrorCode } from '../src/errors.ts';
-import { userMessageOf } from '../src/machine/committed-command.ts';
+import { userMessageOf } from '../src/machine/log/committed-command.ts';
 
 const page = readFileSync(new URL('../docs/errors.md', import.meta.url), 'utf8');
 

@@ -5,7 +5,7 @@
 import { Argument } from '@commander-js/extra-typings';
 import { command, wholeNumber } from '../../scripts/shared/command-line.ts';
 import type { GroupId } from '../../src/ids.ts';
-import { defineByteMachine } from '../../src/machine/define-byte-machine.ts';
+import { defineByteMachine } from '../../src/machine/define/define-byte-machine.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
 import { decodeFrame, encodeFrame } from '../../src/transport/wire/frame-codec.ts';
 import { type Commands, ThreeMembers } from '../../test/member/three-members.ts';

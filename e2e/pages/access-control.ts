@@ -11,7 +11,7 @@ import {
   proofBytes,
   type SessionId,
   signedMarker,
-} from '../../src/machine/log-command.ts';
+} from '../../src/machine/log/log-command.ts';
 import { type ProposalBatch, ProposalQueue } from '../../src/member/commands/proposal-queue.ts';
 import { deviceOf } from '../../src/features/access-control/table/operations.ts';
 import { game, page } from '../access-control.ts';

@@ -1,7 +1,7 @@
 /** An application for `chaos.spec.ts`, which proposes commands of its own. `?plant=` adds a fault to the library. */
 import { Raft } from '../../src/core/raft.ts';
 import { openFromUrl } from '../../src/index.ts';
-import { Sessions } from '../../src/machine/sessions.ts';
+import { Sessions } from '../../src/machine/apply/sessions.ts';
 import { Reads } from '../../src/member/reads.ts';
 import { ledger } from './ledger-machine.ts';
 

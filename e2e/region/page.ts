@@ -1,9 +1,9 @@
 /** Gives `region.spec.ts` the probes of a region, and the clocks as sealed rules see them. */
-import { hostRegion } from '../../src/machine/host-region.ts';
-import { withPins } from '../../src/machine/pinning.ts';
-import { withGroupRegion } from '../../src/machine/region.ts';
-import { withSeal } from '../../src/machine/rules-scope.ts';
-import type { GroupRegion } from '../../src/machine/seal.ts';
+import { hostRegion } from '../../src/machine/environment/host-region.ts';
+import { withPins } from '../../src/machine/environment/pinning.ts';
+import { withGroupRegion } from '../../src/machine/environment/region.ts';
+import { withSeal } from '../../src/machine/environment/rules-scope.ts';
+import type { GroupRegion } from '../../src/machine/environment/seal.ts';
 import { probe } from '../../test/machine/region-probes.ts';
 
 declare const Temporal: { Now: { zonedDateTimeISO(): object } };

@@ -2,7 +2,7 @@
 import { RaftError } from '../errors.ts';
 import type { Group } from '../group/group.ts';
 import { validatePresenceDefinition } from '../group/presence.ts';
-import { developmentName } from '../machine/development-name.ts';
+import { developmentName } from '../machine/define/development-name.ts';
 import { type MachineDefinition, validateMachine } from '../machine/machine.ts';
 
 /**

@@ -6,7 +6,7 @@ import { databaseAs, identityIn, memberIdentity } from '../host/group-identity.t
 import { covers, type Loss, type SignOutTarget } from '../host/signing-out.ts';
 import { wasRemoved } from '../identity/stored-keys.ts';
 import { isAccessControlEntry } from '../machine/replicated-machine.ts';
-import { hasPolicyState } from '../machine/snapshot-header.ts';
+import { hasPolicyState } from '../machine/snapshot/snapshot-header.ts';
 import { type Database, type GroupRecord, storeOf } from '../storage/database.ts';
 
 async function losesOwner(

@@ -1,6 +1,6 @@
 /**
  * The always-on members that `flotilla member` runs. They are log-only members: they vote and can lead, and store the
- * log and snapshots from other members, but do not run the application's machine (`machine/stateless-machine.ts`).
+ * log and snapshots from other members, but do not run the application's machine (`stateless-machine.ts`).
  */
 import { scoped, type ScopedClock } from '../clock.ts';
 import { RaftError } from '../errors.ts';
@@ -10,7 +10,7 @@ import type { TimingOptions } from '../member/timing-option.ts';
 import { accessKindOf } from '../identity/derived-keys.ts';
 import { decodeInvites, type DecodedInvite } from '../identity/invite.ts';
 import type { GroupId } from '../ids.ts';
-import { statelessMachine } from '../machine/stateless-machine.ts';
+import { statelessMachine } from '../machine/define/stateless-machine.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import {
   type LogOnlyGroup,

@@ -6,7 +6,7 @@ import type { BrowserApi } from '../browser-requests.ts';
 import { isQuorum, quorumShortfall } from '../core/quorum.ts';
 import { isPair } from '../core/two-voters.ts';
 import type { NodeId } from '../core/types.ts';
-import { isLogOnly } from '../machine/log-command.ts';
+import { isLogOnly } from '../machine/log/log-command.ts';
 import type { SealObstacle } from '../member/commands/seal-requests.ts';
 import { isDailyLimit, isRefusal } from './cause-sentences.ts';
 import type { Cause, Connectivity } from './cause.ts';

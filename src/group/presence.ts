@@ -6,7 +6,7 @@
 import { callOptions, object, orNull, type Validator, integerInRange } from '../arguments.ts';
 import type { NodeId } from '../core/types.ts';
 import type { PersonId } from '../ids.ts';
-import { validateSchema } from '../machine/schema.ts';
+import { validateSchema } from '../machine/define/schema.ts';
 import type { ReadableStore } from '../observable.ts';
 import { presenceTtlMs } from '../transport/messages.ts';
 import type { StandardSchemaV1 } from '@standard-schema/spec';

@@ -9,7 +9,7 @@ import { version } from '../../signaling-server/version.ts';
 import { neededToCommit } from '../core/two-voters.ts';
 import type { NodeId } from '../core/types.ts';
 import type { GroupId } from '../ids.ts';
-import { isLogOnly } from '../machine/log-command.ts';
+import { isLogOnly } from '../machine/log/log-command.ts';
 import type { MemberStatus } from '../member/member-status.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';
 import type { SignalingStatus } from '../transport/transport.ts';

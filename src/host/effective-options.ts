@@ -1,7 +1,7 @@
 /** Reads back the options that a member runs with, and warns about an election timeout that cannot take effect. */
 import type { EffectiveOptions } from '../group/description.ts';
 import { warnOnce } from '../group/ignored-options.ts';
-import { isLogOnly } from '../machine/log-command.ts';
+import { isLogOnly } from '../machine/log/log-command.ts';
 import { defaultMemberOptions } from '../member/member-options.ts';
 import type { Member } from '../member/member.ts';
 import type { OpeningGroup } from './feature.ts';

@@ -13,7 +13,7 @@
 import type { Clock } from '../clock.ts';
 import { isMember } from '../core/configuration.ts';
 import { RaftError } from '../errors.ts';
-import { statelessName } from '../machine/stateless-machine.ts';
+import { statelessName } from '../machine/define/stateless-machine.ts';
 import type { Database } from '../storage/database.ts';
 import type { Join, JoiningMessage, JoinRefusal } from '../transport/messages.ts';
 import type { Admission, PeerLink } from '../transport/transport.ts';

@@ -5,7 +5,7 @@
 import { OverLimit } from '../encoding/msgpack.ts';
 import { RaftError } from '../errors.ts';
 import type { GroupId } from '../ids.ts';
-import { statelessName } from '../machine/stateless-machine.ts';
+import { statelessName } from '../machine/define/stateless-machine.ts';
 import type { SerialQueue } from '../queue.ts';
 import type { StorageUse } from '../storage/browser-quota.ts';
 import type { GroupRecord } from '../storage/database.ts';

@@ -3,7 +3,7 @@ import { configurationIn, isVoter, membersOf } from '../core/configuration.ts';
 import type { Entry, NodeId, PersistentState } from '../core/types.ts';
 import { serverKeyOf } from '../identity/invite.ts';
 import { mayBeDeleted } from '../identity/sign-out-notice.ts';
-import { decodeHeader } from '../machine/log-command.ts';
+import { decodeHeader } from '../machine/log/log-command.ts';
 import { outboxStore, type SharedDatabase } from '../storage/cross-tab-database.ts';
 import { type Database, type GroupRecord, storeOf } from '../storage/database.ts';
 import { RecordDatabase } from '../storage/record-storage.ts';

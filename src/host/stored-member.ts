@@ -5,7 +5,7 @@ import { RaftError } from '../errors.ts';
 import { cloneRules, type Openings, type Point } from '../identity/cloned-store.ts';
 import type { Generation } from '../identity/group-generation.ts';
 import type { NodeId } from '../ids.ts';
-import { isLogOnly } from '../machine/log-command.ts';
+import { isLogOnly } from '../machine/log/log-command.ts';
 import type { MachineStore } from '../member/member-components.ts';
 import { type GroupRecord, storeOf } from '../storage/database.ts';
 import type { SharedDatabase } from '../storage/cross-tab-database.ts';

@@ -1,6 +1,6 @@
 /** Locks and opens the outboxes of a browser's tabs. */
 import type { GroupId } from '../ids.ts';
-import { bodyAt, isCommand, versionOf } from '../machine/log-command.ts';
+import { bodyAt, isCommand, versionOf } from '../machine/log/log-command.ts';
 import { outboxStore } from '../storage/cross-tab-database.ts';
 import { loadFrom, type Storage } from '../storage/storage.ts';
 import type { AnyMachine } from './feature.ts';

@@ -6,7 +6,7 @@
 import { markUnlisted, RaftError } from '../errors.ts';
 import { wasRemoved } from '../identity/stored-keys.ts';
 import { hostOf } from '../ids.ts';
-import { missingIds, proposalIn } from '../machine/command-ids.ts';
+import { missingIds, proposalIn } from '../machine/log/command-ids.ts';
 import type { Member } from '../member/member.ts';
 import type { LogEntry } from '../member/member-status.ts';
 import type { GroupRecord } from '../storage/database.ts';

@@ -8,12 +8,12 @@ import type { Entry, Index, NodeId, Term } from '../core/types.ts';
 import { integerInRange, orInvalid, text, validator, type Validator, type Validators } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
 import type { Author, Role } from './author.ts';
-import { isReservedVersion, reservedVersionMessage } from './compatibility.ts';
-import { anyVersion, isVersion } from './log-command.ts';
+import { isReservedVersion, reservedVersionMessage } from './log/compatibility.ts';
+import { anyVersion, isVersion } from './log/log-command.ts';
 import type { Fingerprint, ReleaseClaim } from './releases/fingerprint.ts';
-import { currentSeal } from './rules-scope.ts';
-import type { GroupRegion, RunOptions, Seal } from './seal.ts';
-import type { DigestWork } from './state-digest.ts';
+import { currentSeal } from './environment/rules-scope.ts';
+import type { GroupRegion, RunOptions, Seal } from './environment/seal.ts';
+import type { DigestWork } from './snapshot/state-digest.ts';
 
 /** The deterministic inputs of `apply` besides the state and the command. Identical on every member. */
 export interface ApplyContext {

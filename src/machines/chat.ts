@@ -3,8 +3,8 @@ import { orInvalid } from '../arguments.ts';
 import type { Index, NodeId } from '../core/types.ts';
 import type { Table } from '../encoding/immutable-sorted-map.ts';
 import type { ApplyContext } from '../machine/machine.ts';
-import { type Applied, defineMachine, type ReducerMachine } from '../machine/reducer.ts';
-import { checkedBy } from '../machine/schema.ts';
+import { type Applied, defineMachine, type ReducerMachine } from '../machine/define/reducer.ts';
+import { checkedBy } from '../machine/define/schema.ts';
 import { checkText, fieldsOf } from './checks.ts';
 import { emptyTable } from './empty-table.ts';
 

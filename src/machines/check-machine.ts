@@ -6,18 +6,18 @@ import { validator } from '../arguments.ts';
 import { seededRandom } from '../core/random.ts';
 import type { Entry, NodeId } from '../core/types.ts';
 import { type HostId, memberId } from '../ids.ts';
-import { ClonedTable } from '../machine/cloned-table.ts';
-import { dueContext, duePayload, dueSession } from '../machine/due-entries.ts';
-import { encodeCommand, encodeLogCommand, maxElapsedMs, sessionId } from '../machine/log-command.ts';
+import { ClonedTable } from '../machine/environment/cloned-table.ts';
+import { dueContext, duePayload, dueSession } from '../machine/log/due-entries.ts';
+import { encodeCommand, encodeLogCommand, maxElapsedMs, sessionId } from '../machine/log/log-command.ts';
 import { validateMachine, type ApplyContext, type LogPosition, type MachineDefinition } from '../machine/machine.ts';
 import { identityHint, letTimePass, nondeterminismHint } from '../nondeterminism.ts';
-import { decodeAt } from '../machine/pinning.ts';
-import { NotPlain } from '../machine/plain-data.ts';
-import { differenceOf } from '../machine/plain-difference.ts';
-import type { ReducerMachine } from '../machine/reducer.ts';
+import { decodeAt } from '../machine/environment/pinning.ts';
+import { NotPlain } from '../machine/data/plain-data.ts';
+import { differenceOf } from '../machine/data/plain-difference.ts';
+import type { ReducerMachine } from '../machine/define/reducer.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
-import { withSeal } from '../machine/rules-scope.ts';
-import { testSeal } from '../machine/test-seal.ts';
+import { withSeal } from '../machine/environment/rules-scope.ts';
+import { testSeal } from '../machine/environment/test-seal.ts';
 import {
   checksumOf,
   differenceOfPoints,

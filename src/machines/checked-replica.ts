@@ -2,12 +2,12 @@
 import type { Entry, NodeId } from '../core/types.ts';
 import { crc32c } from '../encoding/crc32c.ts';
 import type { PersonId } from '../ids.ts';
-import { type CommandPolicy, openCommandPolicy } from '../machine/command-policy.ts';
+import { type CommandPolicy, openCommandPolicy } from '../machine/apply/command-policy.ts';
 import type { CommandOutcome, MachineDefinition } from '../machine/machine.ts';
-import { differenceOf } from '../machine/plain-difference.ts';
-import type { ReducerMachine } from '../machine/reducer.ts';
+import { differenceOf } from '../machine/data/plain-difference.ts';
+import type { ReducerMachine } from '../machine/define/reducer.ts';
 import { ReplicatedMachine } from '../machine/replicated-machine.ts';
-import { currentSeal } from '../machine/rules-scope.ts';
+import { currentSeal } from '../machine/environment/rules-scope.ts';
 
 /** The observable state of one replica after a command: the command's outcome, the state and a snapshot checksum. */
 export interface Observation {

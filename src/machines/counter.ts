@@ -1,6 +1,6 @@
 /** A replicated integer counter. */
-import { defineMachine, type ReducerMachine } from '../machine/reducer.ts';
-import { checkedBy } from '../machine/schema.ts';
+import { defineMachine, type ReducerMachine } from '../machine/define/reducer.ts';
+import { checkedBy } from '../machine/define/schema.ts';
 import { checkWhole, fieldsOf } from './checks.ts';
 
 /** A command of the `counter` machine. */

@@ -8,7 +8,7 @@ import {
   findDependence,
   host,
   trialsOf,
-} from '../machine/environment-trials.ts';
+} from '../machine/environment/environment-trials.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import {

@@ -4,9 +4,9 @@
  * changed it, so all later runs can agree with each other, and yet differ from this one.
  */
 import type { ApplyContext } from '../machine/machine.ts';
-import { differenceOf } from '../machine/plain-difference.ts';
-import type { ReducerMachine } from '../machine/reducer.ts';
-import { thawed } from '../machine/thawed.ts';
+import { differenceOf } from '../machine/data/plain-difference.ts';
+import type { ReducerMachine } from '../machine/define/reducer.ts';
+import { thawed } from '../machine/data/thawed.ts';
 import { letTimePass, withShiftedDate } from '../nondeterminism.ts';
 import { isRejected, type Observation } from './checked-replica.ts';
 

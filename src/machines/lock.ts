@@ -6,9 +6,9 @@
 import { orInvalid } from '../arguments.ts';
 import type { Table } from '../encoding/immutable-sorted-map.ts';
 import type { ApplyContext } from '../machine/machine.ts';
-import { type Applied, defineMachine, type ReducerMachine } from '../machine/reducer.ts';
-import { currentSeal } from '../machine/rules-scope.ts';
-import { checkedBy } from '../machine/schema.ts';
+import { type Applied, defineMachine, type ReducerMachine } from '../machine/define/reducer.ts';
+import { currentSeal } from '../machine/environment/rules-scope.ts';
+import { checkedBy } from '../machine/define/schema.ts';
 import { checkText, checkWhole, fieldsOf, maxTtlMs } from './checks.ts';
 import { emptyTable } from './empty-table.ts';
 import { expiryOf, type ExpiryOptions } from './expiry.ts';

@@ -5,8 +5,8 @@
 import type { Index } from '../core/types.ts';
 import type { Table } from '../encoding/immutable-sorted-map.ts';
 import type { ApplyContext } from '../machine/machine.ts';
-import { type Applied, defineMachine, type ReducerMachine } from '../machine/reducer.ts';
-import { checkedBy } from '../machine/schema.ts';
+import { type Applied, defineMachine, type ReducerMachine } from '../machine/define/reducer.ts';
+import { checkedBy } from '../machine/define/schema.ts';
 import { checkWhole, fieldsOf, maxTtlMs } from './checks.ts';
 import { emptyTable } from './empty-table.ts';
 import { expiryOf, type ExpiryOptions } from './expiry.ts';

@@ -3,7 +3,7 @@ import type { RaftOptions } from '../core/options.ts';
 import { type HistoryLimits, defaultHistoryLimits } from './commands/command-history.ts';
 import { type SnapshotOptions, defaultSnapshotOptions } from './snapshots/snapshot-options.ts';
 import { RaftError } from '../errors.ts';
-import { maxCommandBytes } from '../machine/expanded-size.ts';
+import { maxCommandBytes } from '../machine/data/expanded-size.ts';
 import type { VoterPolicy } from '../transport/messages.ts';
 
 export type { VoterPolicy };

@@ -7,7 +7,7 @@ import type { Clock } from '../clock.ts';
 import type { Raft } from '../core/raft.ts';
 import type { Entry, Index, NodeId } from '../core/types.ts';
 import type { Author } from '../machine/author.ts';
-import { type CommandPolicy, openCommandPolicy, type Proof } from '../machine/command-policy.ts';
+import { type CommandPolicy, openCommandPolicy, type Proof } from '../machine/apply/command-policy.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import type { BrowserUser, Maker } from '../storage/storage.ts';
 import type { Origin } from '../transport/messages.ts';

@@ -3,7 +3,7 @@
  * show. So a change that is known to wait is not proposed first, and each is judged after those that wait already.
  */
 import { RaftError } from '../errors.ts';
-import { convertPayload } from '../machine/command-conversion.ts';
+import { convertPayload } from '../machine/define/command-conversion.ts';
 import type { CommandPreview, SyncContext } from './context.ts';
 import type { KeptList } from './kept-list.ts';
 import { awaitsOwnRules, blockingError, commandOf, payloadOf } from './kept-rows.ts';

@@ -1,8 +1,8 @@
 /** Converts between commands and kept rows, and decides what a row means to this page's code. */
 import { crc32c } from '../encoding/crc32c.ts';
 import { RaftError } from '../errors.ts';
-import { convertPayload } from '../machine/command-conversion.ts';
-import { decodeCommand, encodeCommand } from '../machine/log-command.ts';
+import { convertPayload } from '../machine/define/command-conversion.ts';
+import { decodeCommand, encodeCommand } from '../machine/log/log-command.ts';
 import type { KeptReview, KeptRow } from '../storage/kept-table.ts';
 import type { SyncContext } from './context.ts';
 

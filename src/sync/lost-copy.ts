@@ -3,7 +3,7 @@ import { crc32c } from '../encoding/crc32c.ts';
 import type { GroupCopy } from '../group/split.ts';
 import type { CopyAuthor } from '../host/copy-reading.ts';
 import type { GroupId, PersonId } from '../ids.ts';
-import { bodyAt, encodeCommand } from '../machine/log-command.ts';
+import { bodyAt, encodeCommand } from '../machine/log/log-command.ts';
 import type { Authorship } from '../storage/retained-log.ts';
 import type { CopyContent, SyncContext } from './context.ts';
 import type { Fidelity } from './replay-copy.ts';

@@ -2,7 +2,7 @@
 import { asInvalid } from '../arguments.ts';
 import type { RaftError } from '../errors.ts';
 import { checkMayPropose } from '../group/replica.ts';
-import { encodeCommand } from '../machine/log-command.ts';
+import { encodeCommand } from '../machine/log/log-command.ts';
 import { rejectionError } from '../member/commands/proposal.ts';
 import type { CommandPreview, SomeGroup } from './context.ts';
 

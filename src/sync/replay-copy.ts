@@ -2,8 +2,8 @@
 import type { Entry, Index } from '../core/types.ts';
 import type { CopyLog, VerifiedCopy } from '../host/copy-reading.ts';
 import type { AnyMachine } from '../host/feature.ts';
-import { proposalIn } from '../machine/command-ids.ts';
-import { isCommand } from '../machine/log-command.ts';
+import { proposalIn } from '../machine/log/command-ids.ts';
+import { isCommand } from '../machine/log/log-command.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import { ReplayCheck } from '../member/snapshots/replay-check.ts';

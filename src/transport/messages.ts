@@ -9,7 +9,7 @@ import type { GroupRoom } from '../identity/group-room.ts';
 import type { KnownSide } from '../identity/known-side.ts';
 import type { Rival } from '../identity/rival.ts';
 import type { SignOutNotice } from '../identity/sign-out-notice.ts';
-import type { SessionId } from '../machine/log-command.ts';
+import type { SessionId } from '../machine/log/log-command.ts';
 
 interface Route {
   readonly from: NodeId;

@@ -5,7 +5,7 @@ import { RaftError } from '../../src/errors.ts';
 import { pageCode } from '../../src/features/page-features.ts';
 import { personalLinks } from '../../src/group/personal-links.ts';
 import type { PersonId } from '../../src/ids.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { Team } from '../host/team.ts';
 
 const club = defineMachine<unknown, string, number>({

@@ -1,6 +1,6 @@
 /** Calls of replicas without a link to the leader, on links with a long delay (Q11, F8). */
 import { expect, onTestFinished, test } from 'vitest';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { openCluster } from '../../toolkit/testing/index.ts';
 import { fullTier } from '../cases.ts';
 

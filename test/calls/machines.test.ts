@@ -1,7 +1,7 @@
 /** Calls of `flotilla/machines` and `flotilla/testing`, and those that read a lab's link, with arbitrary arguments. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
-import type { ReducerMachine } from '../../src/machine/reducer.ts';
+import type { ReducerMachine } from '../../src/machine/define/reducer.ts';
 import * as machines from '../../src/machines/index.ts';
 import { createMemoryStore } from '../../src/storage/key-value/index.ts';
 import { readAction, readSetup } from '../../toolkit/simulation/cluster-actions.ts';

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterEach, expect, test, vi } from 'vitest';
 import { escapeLine } from '../../signaling-server/operations/output.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { logTo } from '../../src/cli/command-line.ts';
 import { LevelDatabase, openNodeHost } from '../../src/node/index.ts';
 import { compileCommand } from '../compiled-command.ts';

@@ -7,7 +7,7 @@ import { freePort } from '../../scripts/shared/free-port.ts';
 import type { Host } from '../../src/host/host.ts';
 import { enterRoom } from '../../src/features/rooms/enter-room.ts';
 import type { GroupId, PersonId } from '../../src/ids.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { groupKey } from '../../src/storage/key-value/leveldb-records.ts';
 import { copyBackups } from '../server/backup-copy.ts';
 import { type AuthoredText, sayings, type Sayings } from '../features/access-control/browsers.ts';

@@ -8,7 +8,7 @@ import { second as secondHall, third as thirdHall } from '../../demo/booking/ear
 import { type Booking, type BookingCommand, hall } from '../../demo/booking/machine.ts';
 import { statusOf } from '../../demo/booking/texts.ts';
 import type { AuthoredContext, MachineDefinition } from '../../src/machine/machine.ts';
-import { defineMachine, type PeopleMachine } from '../../src/machine/reducer.ts';
+import { defineMachine, type PeopleMachine } from '../../src/machine/define/reducer.ts';
 import type { PersonId } from '../../src/ids.ts';
 import { Groups } from '../group/groups.ts';
 

@@ -1,6 +1,6 @@
 /** Commands that cross an upgrade: a reducer only receives commands of its own version. */
 import { describe, expect, test } from 'vitest';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
 import { Groups } from './groups.ts';
 import {

@@ -4,7 +4,7 @@
  * @module-tag full
  */
 import { assert, expect, onTestFinished, test, vi } from 'vitest';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import type { ServerLogEvent } from '../../src/server/namespaces/problem-log.ts';
 import { openCluster, type VirtualServerOptions } from '../../toolkit/testing/index.ts';
 import { fullTier } from '../cases.ts';

@@ -1,6 +1,6 @@
 /** What the calls that open a group wait for. */
 import { expect, test } from 'vitest';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { Groups } from './groups.ts';
 
 const adding = (step: number) =>

@@ -1,6 +1,6 @@
 /** Which tab runs the jobs of `runInOneTab` if not all have one, in virtual time. */
 import { expect, test } from 'vitest';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { TestBrowser } from '../host/browser.ts';
 import { list, type List, signalingUrl, Tabs } from '../host/tabs.ts';
 

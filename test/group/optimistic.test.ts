@@ -3,8 +3,8 @@
  */
 import { describe, expect, test } from 'vitest';
 import { RaftError } from '../../src/errors.ts';
-import { type ByteMachine, defineByteMachine } from '../../src/machine/define-byte-machine.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { type ByteMachine, defineByteMachine } from '../../src/machine/define/define-byte-machine.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { list as tabList, Tabs } from '../host/tabs.ts';
 import { Groups, turns } from './groups.ts';
 

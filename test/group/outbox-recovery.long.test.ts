@@ -4,8 +4,8 @@
 import { describe, expect, test, vi } from 'vitest';
 import { RaftError } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
-import { defaultSessionLimits } from '../../src/machine/sessions.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
+import { defaultSessionLimits } from '../../src/machine/apply/sessions.ts';
 import { defaultMemberOptions } from '../../src/member/member-options.ts';
 import { Groups, hasEnded, turns } from './groups.ts';
 

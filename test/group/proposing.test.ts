@@ -1,7 +1,7 @@
 /** C1: how calls of `propose` end, in virtual time. Each ends in exactly one of three ways. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { RaftError } from '../../src/errors.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { Groups, hasEnded, turns } from './groups.ts';
 
 const list = defineMachine({

@@ -1,7 +1,7 @@
 /** Reads, barriers and waiting for an index, in virtual time. */
 import { describe, expect, test } from 'vitest';
 import { lock } from '../../src/machines/lock.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { Groups, hasEnded } from './groups.ts';
 
 const list = defineMachine({

@@ -1,7 +1,7 @@
 /** The machine versions whose upgrade entries encode `minDurableCopies` (D16). */
 import { expect, test } from 'vitest';
 import { decodeInvite } from '../../src/identity/invite.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { signalingUrl, Tabs } from '../host/tabs.ts';
 import { collectWarnings } from '../warnings.ts';
 

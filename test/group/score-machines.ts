@@ -1,8 +1,8 @@
 /** Three versions of a machine whose commands all differ, and groups whose members run different ones. */
 import type { NodeId } from '../../src/core/types.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
-import { defineMachine, type MachineOptions } from '../../src/machine/reducer.ts';
-import { statelessMachine } from '../../src/machine/stateless-machine.ts';
+import { defineMachine, type MachineOptions } from '../../src/machine/define/reducer.ts';
+import { statelessMachine } from '../../src/machine/define/stateless-machine.ts';
 import { Groups } from './groups.ts';
 
 export type Code = MachineDefinition<unknown, unknown, unknown>;

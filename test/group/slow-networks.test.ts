@@ -1,7 +1,7 @@
 /** Elections and commands on links with long round trips (E21) or little bandwidth. */
 import { expect, test } from 'vitest';
 import type { RaftError } from '../../src/errors.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { Groups, turns } from './groups.ts';
 
 const adder = defineMachine({

@@ -1,6 +1,6 @@
 /** `group.status()`: links, quorum and durability, each on its own, and why there is no leader. */
 import { describe, expect, test } from 'vitest';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { list, Tabs } from '../host/tabs.ts';
 import { Groups } from './groups.ts';
 

@@ -1,6 +1,6 @@
 /** Groups as stores: when listeners are called, and which objects stay the same. */
 import { describe, expect, test } from 'vitest';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { Groups, turns } from './groups.ts';
 
 interface Board {

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import { RaftError } from '../../src/errors.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { Groups, hasEnded } from './groups.ts';
 
 type Words = readonly string[];

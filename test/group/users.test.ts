@@ -1,7 +1,7 @@
 /** `group.me`, `group.users` and `group.invites` in virtual time, and upgrades that enable access control. */
 import { describe, expect, test } from 'vitest';
 import type { HostId, PersonId } from '../../src/ids.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { Groups } from './groups.ts';
 
 type Seats = Readonly<Record<string, PersonId>>;

@@ -1,6 +1,6 @@
 /** C37 through the public API. `test/machine/byte-guard.test.ts` has the cases. */
 import { expect, test } from 'vitest';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { openCluster } from '../../toolkit/testing/index.ts';
 import { collectWarnings } from '../warnings.ts';
 

@@ -5,7 +5,7 @@ import type { Cause } from '../../src/group/cause.ts';
 import type { Host } from '../../src/host/host.ts';
 import type { OpeningOptions } from '../../src/host/opening-options.ts';
 import { joinByInvite } from '../../src/host/public-api.ts';
-import { statelessMachine } from '../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../src/machine/define/stateless-machine.ts';
 import { TestBrowser } from './browser.ts';
 import { list, type List, signalingUrl, Tabs } from './tabs.ts';
 

@@ -5,7 +5,7 @@
  */
 import { expect, test } from 'vitest';
 import { joinByInvite } from '../../src/host/public-api.ts';
-import { statelessMachine } from '../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../src/machine/define/stateless-machine.ts';
 import { fullTier } from '../cases.ts';
 import { type List, list, signalingUrl, Tabs } from './tabs.ts';
 

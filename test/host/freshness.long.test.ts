@@ -2,8 +2,8 @@
 import { describe, expect, test, vi } from 'vitest';
 import type { Group } from '../../src/group/group.ts';
 import type { HostId } from '../../src/ids.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
-import { statelessMachine } from '../../src/machine/stateless-machine.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
+import { statelessMachine } from '../../src/machine/define/stateless-machine.ts';
 import { defaultSnapshotOptions } from '../../src/member/snapshots/snapshot-options.ts';
 import { TestBrowser } from './browser.ts';
 import { hostId, list, type List, signalingUrl, Tabs } from './tabs.ts';

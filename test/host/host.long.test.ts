@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { Host } from '../../src/host/host.ts';
 import { encode } from '../../src/encoding/msgpack.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import type { Database } from '../../src/storage/database.ts';
 import type { Connector } from '../../src/transport/transport.ts';
 import { hostId, signalingUrl, intruder, list, listCalled, type List, Tabs } from './tabs.ts';

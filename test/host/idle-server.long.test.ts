@@ -1,7 +1,7 @@
 /** A group that a server leads stays cheap and healthy with observers and secondary tabs (E22). */
 import { expect, test, vi } from 'vitest';
 import type { Group } from '../../src/group/group.ts';
-import { statelessMachine } from '../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../src/machine/define/stateless-machine.ts';
 import { Autopilot } from '../../src/member/membership/autopilot.ts';
 import { TestBrowser } from './browser.ts';
 import { hostId, list, signalingUrl, Tabs } from './tabs.ts';

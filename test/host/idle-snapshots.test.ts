@@ -4,8 +4,8 @@ import { RaftError } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import type { OpeningOptions } from '../../src/host/opening-options.ts';
-import type { CommittedCommand } from '../../src/machine/committed-command.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import type { CommittedCommand } from '../../src/machine/log/committed-command.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { Browsers } from '../features/access-control/browsers.ts';
 import { signalingUrl } from './tabs.ts';
 

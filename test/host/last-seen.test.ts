@@ -4,7 +4,7 @@ import type { NodeId } from '../../src/core/types.ts';
 import type { AdmittedLink } from '../../src/host/group-links.ts';
 import { LastSeen, type LastSeenInit } from '../../src/host/last-seen.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
-import { anyVersion } from '../../src/machine/log-command.ts';
+import { anyVersion } from '../../src/machine/log/log-command.ts';
 import type { Sightings } from '../../src/storage/database.ts';
 import { list, type List, Tabs } from './tabs.ts';
 

@@ -4,9 +4,9 @@ import { developmentMode } from '../../src/features/development/development-mode
 import type { Group } from '../../src/group/group.ts';
 import type { OpeningOptions } from '../../src/host/opening-options.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import { statelessMachine } from '../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../src/machine/define/stateless-machine.ts';
 import { Browsers } from '../features/access-control/browsers.ts';
 import { list, signalingUrl, Tabs } from './tabs.ts';
 

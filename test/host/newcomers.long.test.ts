@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { RaftError } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
 import { memberOptions, type OpeningOptions } from '../../src/host/opening-options.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { RecordStorage } from '../../src/storage/record-storage.ts';
 import { fullTier, someOf } from '../cases.ts';
 import { Browsers } from '../features/access-control/browsers.ts';

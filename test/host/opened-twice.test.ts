@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { decodeInvite } from '../../src/identity/invite.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { definePresence } from '../../src/group/presence.ts';
 import { TestBrowser } from './browser.ts';
 import { list, signalingUrl, Tabs } from './tabs.ts';

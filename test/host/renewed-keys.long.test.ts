@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { ownerLosses } from '../../src/browser/owner-losses.ts';
 import { peopleOf, personalLinks } from '../../src/group/personal-links.ts';
 import { stopGroups } from '../../src/host/signing-out.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { Team } from './team.ts';
 
 const club = defineMachine<unknown, string, number>({

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Configuration, Entry, NodeId } from '../../src/core/types.ts';
 import { isWithheld, type SendingMember } from '../../src/host/stale-permissions.ts';
-import { encodePayload } from '../../src/machine/log-command.ts';
+import { encodePayload } from '../../src/machine/log/log-command.ts';
 import type { GroupMessage } from '../../src/transport/messages.ts';
 import { callEntry } from '../machine/log.ts';
 import { hostId } from './tabs.ts';

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Group } from '../../src/group/group.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import type { GroupId } from '../../src/ids.ts';
-import { statelessMachine } from '../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../src/machine/define/stateless-machine.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import type { RecordTables } from '../../src/storage/record-tables.ts';
 import { TestBrowser } from './browser.ts';

@@ -8,7 +8,7 @@ import type { OpeningGroup } from '../../src/host/feature.ts';
 import type { Platform } from '../../src/host/platform.ts';
 import { loadMember, newSecondaryReplica, storeEmptyMember } from '../../src/host/stored-member.ts';
 import type { GroupId } from '../../src/ids.ts';
-import { anyVersion } from '../../src/machine/log-command.ts';
+import { anyVersion } from '../../src/machine/log/log-command.ts';
 import type { GroupRecord } from '../../src/storage/database.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { type Batch, type Durability, loadFrom, resultOf } from '../../src/storage/storage.ts';

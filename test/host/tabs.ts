@@ -10,7 +10,7 @@ import { decodeInvite } from '../../src/identity/invite.ts';
 import type { OpeningOptions } from '../../src/host/opening-options.ts';
 import type { HostId, NodeId } from '../../src/ids.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
-import { defineMachine, type ReducerMachine } from '../../src/machine/reducer.ts';
+import { defineMachine, type ReducerMachine } from '../../src/machine/define/reducer.ts';
 import { features } from '../../src/features/index.ts';
 import type { Database } from '../../src/storage/database.ts';
 import { ProcessHost } from '../../src/node/process-host.ts';

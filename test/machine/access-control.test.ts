@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import type { HostId, PersonId } from '../../src/ids.ts';
-import { defineByteMachine } from '../../src/machine/define-byte-machine.ts';
-import { encodeCommand, encodePayload, encodeUpgrade, type SessionId } from '../../src/machine/log-command.ts';
+import { defineByteMachine } from '../../src/machine/define/define-byte-machine.ts';
+import { encodeCommand, encodePayload, encodeUpgrade, type SessionId } from '../../src/machine/log/log-command.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { type Operation, encodeOperation } from '../../src/features/access-control/table/operations.ts';
 import { AccessTable } from '../../src/features/access-control/table/access-table.ts';

@@ -2,8 +2,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Table } from '../../src/encoding/immutable-sorted-map.ts';
-import { canonical, holdsBytes } from '../../src/machine/plain-data.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { canonical, holdsBytes } from '../../src/machine/data/plain-data.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { collectWarnings } from '../warnings.ts';
 import { SingleLog } from './single-log.ts';
 

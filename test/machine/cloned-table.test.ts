@@ -3,7 +3,7 @@ import rfdc from 'rfdc';
 import { describe, expect, test } from 'vitest';
 import { Table } from '../../src/encoding/immutable-sorted-map.ts';
 import type { ApplyContext } from '../../src/machine/machine.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { SingleLog } from './single-log.ts';
 
 const boardOf = () => ({

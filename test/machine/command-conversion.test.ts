@@ -2,12 +2,12 @@
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { RaftError } from '../../src/errors.ts';
-import { convertPayload } from '../../src/machine/command-conversion.ts';
-import { defineByteMachine } from '../../src/machine/define-byte-machine.ts';
-import { decodeCommand, encodePayload, encodeUpgrade, versionOf } from '../../src/machine/log-command.ts';
+import { convertPayload } from '../../src/machine/define/command-conversion.ts';
+import { defineByteMachine } from '../../src/machine/define/define-byte-machine.ts';
+import { decodeCommand, encodePayload, encodeUpgrade, versionOf } from '../../src/machine/log/log-command.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
-import { encodeBounded } from '../../src/machine/plain-data.ts';
-import { defineMachine, type MachineOptions } from '../../src/machine/reducer.ts';
+import { encodeBounded } from '../../src/machine/data/plain-data.ts';
+import { defineMachine, type MachineOptions } from '../../src/machine/define/reducer.ts';
 import { placeholder } from '../../src/member/commands/command-versions.ts';
 
 type Machine = MachineDefinition<unknown, unknown, unknown>;

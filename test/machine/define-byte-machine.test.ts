@@ -1,10 +1,10 @@
 /** Tests `defineByteMachine` with a machine that mutates its state in place: a tape of 64 KiB pages. */
 import { describe, expect, test } from 'vitest';
-import { type ByteMachine, defineByteMachine } from '../../src/machine/define-byte-machine.ts';
+import { type ByteMachine, defineByteMachine } from '../../src/machine/define/define-byte-machine.ts';
 import { validateCommand } from '../../src/machine/machine.ts';
-import { encodeUpgrade } from '../../src/machine/log-command.ts';
+import { encodeUpgrade } from '../../src/machine/log/log-command.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import { splitIntoChunks, SectionReader } from '../../src/machine/snapshot-stream.ts';
+import { splitIntoChunks, SectionReader } from '../../src/machine/snapshot/snapshot-stream.ts';
 import { callEntry, commandEntry } from './log.ts';
 
 const pageBytes = 64 * 1024;

@@ -1,6 +1,6 @@
 /** Helpers that build command entries as a leader would append them. */
 import type { Entry, NodeId } from '../../src/core/types.ts';
-import { decodePayload, encodeCommand, encodeLogCommand, type SessionId } from '../../src/machine/log-command.ts';
+import { decodePayload, encodeCommand, encodeLogCommand, type SessionId } from '../../src/machine/log/log-command.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 
 export const alice = 'alice' as NodeId;

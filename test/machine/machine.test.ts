@@ -7,11 +7,11 @@ import {
   type LeaderTimestamp,
   maxElapsedMs,
   type SessionId,
-} from '../../src/machine/log-command.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+} from '../../src/machine/log/log-command.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { alice, commandEntry } from './log.ts';
-import { splitIntoChunks, SectionReader } from '../../src/machine/snapshot-stream.ts';
+import { splitIntoChunks, SectionReader } from '../../src/machine/snapshot/snapshot-stream.ts';
 
 type Command = { add: number } | { fail: string } | { vandalize: true } | { draw: true };
 

@@ -2,14 +2,14 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import type { NodeId } from '../../src/core/types.ts';
-import { founding } from '../../src/machine/access-control-start.ts';
+import { founding } from '../../src/machine/apply/access-control-start.ts';
 import { encodeOperation } from '../../src/features/access-control/table/operations.ts';
 import { AccessTable } from '../../src/features/access-control/table/access-table.ts';
 import type { HostId } from '../../src/ids.ts';
-import { encodePayload, proofBytes, sessionId, signedMarker } from '../../src/machine/log-command.ts';
+import { encodePayload, proofBytes, sessionId, signedMarker } from '../../src/machine/log/log-command.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
-import { encodeBounded } from '../../src/machine/plain-data.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { encodeBounded } from '../../src/machine/data/plain-data.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { callEntry, type EntryOptions } from './log.ts';
 

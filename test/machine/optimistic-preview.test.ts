@@ -1,7 +1,7 @@
 /** Optimistic previews, which apply commands to a copy of the state, across machine versions. */
 import { describe, expect, test } from 'vitest';
-import { defineMachine } from '../../src/machine/reducer.ts';
-import { encodeUpgrade } from '../../src/machine/log-command.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
+import { encodeUpgrade } from '../../src/machine/log/log-command.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { alice, callEntry, commandEntry } from './log.ts';
 

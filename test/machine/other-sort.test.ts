@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
-import { type SortStyle, withOtherSort } from '../../src/machine/other-sort.ts';
+import { type SortStyle, withOtherSort } from '../../src/machine/environment/other-sort.ts';
 
 const byTens = (one = 0, other = 0): number => Math.floor(one / 10) - Math.floor(other / 10);
 

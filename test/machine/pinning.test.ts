@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { z } from 'zod';
 import { type ApplyContext, defineMachine, developmentMode, type MachineDefinition } from '../../src/index.ts';
-import { encodeCommand, encodeUpgrade, sessionId } from '../../src/machine/log-command.ts';
+import { encodeCommand, encodeUpgrade, sessionId } from '../../src/machine/log/log-command.ts';
 import { CommandContext, randomAt } from '../../src/machine/machine.ts';
 import { sessionMark } from '../../src/machine/releases/fingerprint.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
@@ -185,7 +185,7 @@ test('halts where `Date` is frozen, instead of using the real clock', () => {
 
 test('also halts there if another copy of Flotilla has defined the machine', async () => {
   vi.resetModules();
-  const copy = await import('../../src/machine/reducer.ts');
+  const copy = await import('../../src/machine/define/reducer.ts');
   const machine = copy.defineMachine({ ...rulesOf(() => Date.now()), pinned: true });
   vi.stubGlobal('Date', Object.freeze(class extends Date {}));
   const effect = new ReplicatedMachine(machine).apply(commandEntry(machine, 0, { index: 1 }));

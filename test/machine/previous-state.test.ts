@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { type Random, seededRandom } from '../../src/core/random.ts';
 import { Table } from '../../src/encoding/immutable-sorted-map.ts';
-import { canonical, NotPlain, sizeOf } from '../../src/machine/plain-data.ts';
+import { canonical, NotPlain, sizeOf } from '../../src/machine/data/plain-data.ts';
 
 const nested = (levels: number, inner: unknown): unknown => (levels === 0 ? inner : [nested(levels - 1, inner)]);
 

@@ -9,8 +9,8 @@ import { startOfWeek } from 'date-fns/startOfWeek';
 import dayjs from 'dayjs';
 import { DateTime } from 'luxon';
 import { seededRandom } from '../../src/core/random.ts';
-import { type Region, withGroupRegion, withRegion } from '../../src/machine/region.ts';
-import type { GroupRegion } from '../../src/machine/seal.ts';
+import { type Region, withGroupRegion, withRegion } from '../../src/machine/environment/region.ts';
+import type { GroupRegion } from '../../src/machine/environment/seal.ts';
 
 const random = seededRandom(1);
 const lines: string[] = [];

@@ -2,8 +2,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { type Region, utcRegion } from '../../src/machine/region.ts';
-import type { GroupRegion } from '../../src/machine/seal.ts';
+import { type Region, utcRegion } from '../../src/machine/environment/region.ts';
+import type { GroupRegion } from '../../src/machine/environment/seal.ts';
 import { someOf } from '../cases.ts';
 import { compileCommand } from '../compiled-command.ts';
 

@@ -2,12 +2,12 @@
 import { expect, test } from 'vitest';
 import { EditableMachine } from '../../src/features/development/editable-machine.ts';
 import { definePersistentMachine } from '../../src/features/persistent-machine/define-persistent-machine.ts';
-import { missingIds } from '../../src/machine/command-ids.ts';
-import { defineByteMachine } from '../../src/machine/define-byte-machine.ts';
-import { duePayload, dueSession, switchPayload, switchSession } from '../../src/machine/due-entries.ts';
-import { encodeCommand, encodeUpgrade, sessionId } from '../../src/machine/log-command.ts';
+import { missingIds } from '../../src/machine/log/command-ids.ts';
+import { defineByteMachine } from '../../src/machine/define/define-byte-machine.ts';
+import { duePayload, dueSession, switchPayload, switchSession } from '../../src/machine/log/due-entries.ts';
+import { encodeCommand, encodeUpgrade, sessionId } from '../../src/machine/log/log-command.ts';
 import type { ApplyContext, Due, MachineDefinition } from '../../src/machine/machine.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { isUnapplied, ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { checkMachine } from '../../src/machines/check-machine.ts';
 import { collectWarnings } from '../warnings.ts';

@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { defineMachine, RaftError, trackSync } from '../../src/index.ts';
-import type { CommandSchema } from '../../src/machine/schema.ts';
+import type { CommandSchema } from '../../src/machine/define/schema.ts';
 import { signalingUrl, Tabs } from '../host/tabs.ts';
 
 const message = 'Enter a name.';

@@ -3,11 +3,11 @@ import { type } from 'arktype';
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { encode } from '../../src/encoding/msgpack.ts';
-import { encodePayload } from '../../src/machine/log-command.ts';
+import { encodePayload } from '../../src/machine/log/log-command.ts';
 import { validateCommand } from '../../src/machine/machine.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import type { CommandSchema } from '../../src/machine/schema.ts';
+import type { CommandSchema } from '../../src/machine/define/schema.ts';
 import { callEntry, commandEntry } from './log.ts';
 import * as v from 'valibot';
 

@@ -7,13 +7,13 @@ import {
   encodeUpgrade,
   maxVersion,
   type SessionId,
-} from '../../src/machine/log-command.ts';
+} from '../../src/machine/log/log-command.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
-import { defineMachine, type ReducerMachine } from '../../src/machine/reducer.ts';
+import { defineMachine, type ReducerMachine } from '../../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import { fencePayload, sealingUpgrade, sealSession } from '../../src/machine/seal-entries.ts';
-import type { SealTerms } from '../../src/machine/seal.ts';
-import { statelessMachine } from '../../src/machine/stateless-machine.ts';
+import { fencePayload, sealingUpgrade, sealSession } from '../../src/machine/log/seal-entries.ts';
+import type { SealTerms } from '../../src/machine/environment/seal.ts';
+import { statelessMachine } from '../../src/machine/define/stateless-machine.ts';
 import { callEntry } from './log.ts';
 
 type Machine = ReducerMachine<readonly unknown[], string, null>;

@@ -1,12 +1,12 @@
 /** What sealed rules see: the group's zone and locale, and the other clocks and sources of randomness. */
 import rfdc from 'rfdc';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { hostRegion, regionSignature } from '../../src/machine/host-region.ts';
-import { encodeCommand, maxVersion } from '../../src/machine/log-command.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { hostRegion, regionSignature } from '../../src/machine/environment/host-region.ts';
+import { encodeCommand, maxVersion } from '../../src/machine/log/log-command.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import { fencePayload, sealingUpgrade, sealSession } from '../../src/machine/seal-entries.ts';
-import type { GroupRegion } from '../../src/machine/seal.ts';
+import { fencePayload, sealingUpgrade, sealSession } from '../../src/machine/log/seal-entries.ts';
+import type { GroupRegion } from '../../src/machine/environment/seal.ts';
 import { fullTier } from '../cases.ts';
 import { callEntry } from './log.ts';
 

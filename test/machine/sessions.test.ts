@@ -1,10 +1,15 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Entry, NodeId } from '../../src/core/types.ts';
-import { openedAt, type SessionId, sessionId } from '../../src/machine/log-command.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { openedAt, type SessionId, sessionId } from '../../src/machine/log/log-command.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import { defaultSessionLimits, type SessionLimits, type SessionOutcome, Sessions } from '../../src/machine/sessions.ts';
+import {
+  defaultSessionLimits,
+  type SessionLimits,
+  type SessionOutcome,
+  Sessions,
+} from '../../src/machine/apply/sessions.ts';
 import { alice, commandEntry } from './log.ts';
 
 type Command = { add: number } | { fail: string };

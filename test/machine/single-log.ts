@@ -1,11 +1,11 @@
 /** A log that a test can seal at any point, and a replica that applies it. Entry n has the time n seconds. */
 import type { Entry } from '../../src/core/types.ts';
-import { encodeBounded } from '../../src/machine/plain-data.ts';
-import { encodePayload, maxVersion, type SessionId } from '../../src/machine/log-command.ts';
+import { encodeBounded } from '../../src/machine/data/plain-data.ts';
+import { encodePayload, maxVersion, type SessionId } from '../../src/machine/log/log-command.ts';
 import type { CommandOutcome, MachineDefinition } from '../../src/machine/machine.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import { fencePayload, sealingUpgrade, sealSession } from '../../src/machine/seal-entries.ts';
-import type { SealTerms } from '../../src/machine/seal.ts';
+import { fencePayload, sealingUpgrade, sealSession } from '../../src/machine/log/seal-entries.ts';
+import type { SealTerms } from '../../src/machine/environment/seal.ts';
 import { alice, callEntry } from './log.ts';
 
 export const sealTerms: SealTerms = { timeZone: 'UTC', locale: 'en-US', seed: [1, 2], options: null };

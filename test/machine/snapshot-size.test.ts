@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import type { Snapshot } from '../../src/core/types.ts';
 import { concatenate } from '../../src/encoding/concatenate.ts';
-import { measureSessions, SessionMeter } from '../../src/machine/snapshot-size.ts';
-import { splitIntoChunks } from '../../src/machine/snapshot-stream.ts';
+import { measureSessions, SessionMeter } from '../../src/machine/snapshot/snapshot-size.ts';
+import { splitIntoChunks } from '../../src/machine/snapshot/snapshot-stream.ts';
 
 const streamOf = (...lengths: readonly number[]): Uint8Array =>
   concatenate([

@@ -3,8 +3,8 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encode } from '../../src/encoding/msgpack.ts';
 import { Table } from '../../src/encoding/immutable-sorted-map.ts';
-import { canonical } from '../../src/machine/plain-data.ts';
-import { sectionsOf, StateReader } from '../../src/machine/state-chunks.ts';
+import { canonical } from '../../src/machine/data/plain-data.ts';
+import { sectionsOf, StateReader } from '../../src/machine/snapshot/state-chunks.ts';
 
 function read(sections: Iterable<Uint8Array>): unknown {
   const reader = new StateReader();

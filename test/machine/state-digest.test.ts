@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { canonical } from '../../src/machine/plain-data.ts';
-import { differenceOf } from '../../src/machine/plain-difference.ts';
-import { sectionsOf, StateReader } from '../../src/machine/state-chunks.ts';
-import { StateHasher } from '../../src/machine/state-digest.ts';
+import { canonical } from '../../src/machine/data/plain-data.ts';
+import { differenceOf } from '../../src/machine/data/plain-difference.ts';
+import { sectionsOf, StateReader } from '../../src/machine/snapshot/state-chunks.ts';
+import { StateHasher } from '../../src/machine/snapshot/state-digest.ts';
 import { Table } from '../../src/encoding/immutable-sorted-map.ts';
 
 function digestOf(state: unknown, stepsAtOnce = Infinity): number {

@@ -4,7 +4,7 @@ import {
   type MachineOptions,
   type PeopleMachine,
   type ReducerMachine,
-} from '../../src/machine/reducer.ts';
+} from '../../src/machine/define/reducer.ts';
 
 export interface Timers {
   readonly running: readonly { readonly id: string; readonly at: number }[];

@@ -3,7 +3,7 @@ import { type } from 'arktype';
 import * as v from 'valibot';
 import { describe, expectTypeOf, test } from 'vitest';
 import { z } from 'zod';
-import { defineByteMachine } from '../../src/machine/define-byte-machine.ts';
+import { defineByteMachine } from '../../src/machine/define/define-byte-machine.ts';
 import { keyValue, type KeyValueEntry, valueOf } from '../../src/machines/key-value.ts';
 import { counter } from '../../src/machines/counter.ts';
 import { type ApplyContext, type MachineDefinition, validateCommand } from '../../src/machine/machine.ts';
@@ -12,7 +12,7 @@ import {
   type MachineOptions,
   type PeopleMachine,
   type ReducerMachine,
-} from '../../src/machine/reducer.ts';
+} from '../../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import type { NodeId } from '../../src/core/types.ts';
 

@@ -2,10 +2,10 @@
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { z } from 'zod';
 import { defineMachine, developmentMode, type MachineDefinition } from '../../src/index.ts';
-import { encodeUpgrade, sessionId } from '../../src/machine/log-command.ts';
+import { encodeUpgrade, sessionId } from '../../src/machine/log/log-command.ts';
 import { CommandContext } from '../../src/machine/machine.ts';
-import { withPins } from '../../src/machine/pinning.ts';
-import { type Region, utcRegion, withRegion } from '../../src/machine/region.ts';
+import { withPins } from '../../src/machine/environment/pinning.ts';
+import { type Region, utcRegion, withRegion } from '../../src/machine/environment/region.ts';
 import { sessionMark } from '../../src/machine/releases/fingerprint.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { checkMachine } from '../../src/machines/index.ts';

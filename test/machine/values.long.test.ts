@@ -9,11 +9,11 @@ import { checkMachine } from '../../src/machines/check-machine.ts';
 import { keyValue, valueOf } from '../../src/machines/key-value.ts';
 import { lock } from '../../src/machines/lock.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
-import { canonical } from '../../src/machine/plain-data.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
-import { encodeCommand } from '../../src/machine/log-command.ts';
+import { canonical } from '../../src/machine/data/plain-data.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
+import { encodeCommand } from '../../src/machine/log/log-command.ts';
 import { type EntryEffect, ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import { splitIntoChunks, SectionReader } from '../../src/machine/snapshot-stream.ts';
+import { splitIntoChunks, SectionReader } from '../../src/machine/snapshot/snapshot-stream.ts';
 import { commandEntry } from './log.ts';
 import * as fc from 'fast-check';
 

@@ -1,10 +1,10 @@
 /** Upgrading a group from one machine version to the next, with members that run older or newer code. */
 import { describe, expect, test } from 'vitest';
 import type { Entry } from '../../src/core/types.ts';
-import { encodePayload, encodeUpgrade } from '../../src/machine/log-command.ts';
+import { encodePayload, encodeUpgrade } from '../../src/machine/log/log-command.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
-import { decodePlain } from '../../src/machine/plain-data.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { decodePlain } from '../../src/machine/data/plain-data.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { callEntry, commandEntry } from './log.ts';
 

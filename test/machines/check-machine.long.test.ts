@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Table } from '../../src/encoding/immutable-sorted-map.ts';
-import { defineByteMachine } from '../../src/machine/define-byte-machine.ts';
+import { defineByteMachine } from '../../src/machine/define/define-byte-machine.ts';
 import { checkMachine, type MachineReport } from '../../src/machines/check-machine.ts';
-import { type Applied, defineMachine } from '../../src/machine/reducer.ts';
+import { type Applied, defineMachine } from '../../src/machine/define/reducer.ts';
 import { collectWarnings } from '../warnings.ts';
 
 let warnings: string[];

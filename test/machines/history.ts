@@ -5,7 +5,7 @@ import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import type { Entry, NodeId } from '../../src/core/types.ts';
 import { checkMachine } from '../../src/machines/check-machine.ts';
-import type { SessionId } from '../../src/machine/log-command.ts';
+import type { SessionId } from '../../src/machine/log/log-command.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { commandEntry } from '../machine/log.ts';

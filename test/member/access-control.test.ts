@@ -8,8 +8,8 @@ import {
   proofBytes,
   type SessionId,
   signedMarker,
-} from '../../src/machine/log-command.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+} from '../../src/machine/log/log-command.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { commandStatement, type Operation } from '../../src/features/access-control/table/operations.ts';
 import type { DeviceKeys, AccessPolicyInit } from '../../src/features/access-control/member/signed-commands.ts';
 import { simKeys, simAccessControl } from '../../toolkit/world/sim-access-control.ts';

@@ -11,7 +11,7 @@ import {
   type Message,
   type NodeId,
 } from '../../src/core/types.ts';
-import { defineMachine, type ReducerMachine } from '../../src/machine/reducer.ts';
+import { defineMachine, type ReducerMachine } from '../../src/machine/define/reducer.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
 import { encodeFrame } from '../../src/transport/wire/frame-codec.ts';
 import { group } from '../transport/wire/wire-samples.ts';

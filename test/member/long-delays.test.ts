@@ -1,8 +1,8 @@
 /** Responses that take longer than the requester's timeout, in virtual time. */
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
-import { statelessMachine } from '../../src/machine/stateless-machine.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
+import { statelessMachine } from '../../src/machine/define/stateless-machine.ts';
 import type { MemberOptions } from '../../src/member/member-options.ts';
 import type { MembershipOutcome } from '../../src/member/membership/membership-requests.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';

@@ -1,7 +1,7 @@
 /** The counters and latency histograms of a member. Virtual time makes the values exact. */
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { Histogram, MemberMeter } from '../../src/member/member-metrics.ts';
 import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 import { World } from './world.ts';

@@ -1,7 +1,7 @@
 /** Members in virtual time: the real driver and core, with injected network and disk faults. */
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
 import { type Proposal, World } from './world.ts';
 import { cases } from '../cases.ts';

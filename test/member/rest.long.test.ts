@@ -2,7 +2,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { counter } from '../../src/machines/counter.ts';
 import type { NodeId } from '../../src/core/types.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { defaultVoterPolicy, type MemberOptions } from '../../src/member/member-options.ts';
 import { World } from './world.ts';
 

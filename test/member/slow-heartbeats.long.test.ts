@@ -2,8 +2,8 @@
 import { describe, expect, test, vi } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
-import { statelessMachine } from '../../src/machine/stateless-machine.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
+import { statelessMachine } from '../../src/machine/define/stateless-machine.ts';
 import { defaultVoterPolicy } from '../../src/member/member-options.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
 import { someOf } from '../cases.ts';

@@ -3,7 +3,7 @@
  * relay their commands.
  */
 import { expect, test } from 'vitest';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import type { ReadOutcome } from '../../src/member/reads.ts';
 import { bootstrapConfiguration } from '../../src/core/configuration.ts';
 import type { Raft } from '../../src/core/raft.ts';

@@ -6,7 +6,7 @@ import { afterAll, expect, test } from 'vitest';
 import { createSignalingServer } from '../../signaling-server/index.ts';
 import type { Group } from '../../src/group/group.ts';
 import type { Host } from '../../src/host/host.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { openNodeHost } from '../../src/node/index.ts';
 import type { PersonId } from '../../src/ids.ts';

@@ -1,7 +1,7 @@
 /** The metrics for Prometheus, compared with the output of its client library for the same figures. */
 import { Histogram, Registry } from 'prom-client';
 import { describe, expect, test } from 'vitest';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { prometheusText } from '../../src/node/prometheus.ts';
 import { Groups } from '../group/groups.ts';
 

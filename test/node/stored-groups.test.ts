@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import * as node from '../../src/node/index.ts';
 import { createTransport } from '../../src/transport/custom/custom-transport.ts';
 import { list, type List } from '../host/tabs.ts';

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { decodeInvite, encodeInvite } from '../../src/identity/invite.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { createGroup, joinGroup, LevelDatabase, openNodeHost, openRoom } from '../../src/node/index.ts';
 import { startServer } from '../../src/cli/standalone-server.ts';
 import { DirectoryStore } from '../../src/server/stores/directory-store.ts';

@@ -8,7 +8,7 @@ import type { Group } from '../../src/group/group.ts';
 import type { Host } from '../../src/host/host.ts';
 import type { OpeningOptions } from '../../src/host/opening-options.ts';
 import type { HostId } from '../../src/ids.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { LevelDatabase } from '../../src/node/index.ts';
 import { nodeConnection } from '../../src/node/node-connection.ts';
 import { type HostLinks, openHostWith } from '../../src/node/node-host.ts';

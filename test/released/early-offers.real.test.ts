@@ -1,7 +1,7 @@
 /** Current and released hosts in Node connect over WebRTC, whichever greets and whichever offers. */
 import { expect, onTestFinished, test } from 'vitest';
 import { createSignalingServer } from '../../signaling-server/index.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import * as node from '../../src/node/index.ts';
 import { freshDirectory } from '../cli/server-process.ts';
 import { released } from './released-code.ts';

@@ -2,7 +2,7 @@
 import { cpSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { Browser, ended, flotilla, HostedSite, patiently } from '../server/edge/hosted-site.ts';
 import { startWorker, workerEntry } from '../server/edge/hosting.ts';
 import { withOperator } from '../server/edge/operator.ts';

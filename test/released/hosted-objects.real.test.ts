@@ -3,7 +3,7 @@ import { appendFileSync, cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert, expect, onTestFinished, test, vi } from 'vitest';
 import type { GroupId } from '../../src/ids.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { LevelDatabase, openRoom } from '../../src/node/index.ts';
 import { openHostWith } from '../../src/node/node-host.ts';
 import { socketConnect } from '../../src/transport/socket/socket-connection.ts';

@@ -1,6 +1,6 @@
 /** A page of the previous release, without WebRTC, in a group on today's server. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { freshDirectory, until, visitor } from '../cli/server-process.ts';
 import type { List, list } from '../host/tabs.ts';
 import { guardedAt2, listAt } from '../server/backend/backend-machines.ts';

@@ -5,7 +5,7 @@ import { resolveRoom } from '../../src/features/rooms/resolve-room.ts';
 import { deriveRoomKey } from '../../src/features/rooms/room-key.ts';
 import { isOpenRoom } from '../../src/identity/group-room.ts';
 import type { GroupId, NodeId } from '../../src/ids.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { LevelDatabase } from '../../src/node/index.ts';
 import { signalingUrl, Tabs } from '../host/tabs.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';

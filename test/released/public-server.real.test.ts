@@ -1,6 +1,6 @@
 /** Pages of the previous release use a server that announces ICE servers, and says that it has no `authorize`. */
 import { expect, test } from 'vitest';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { openRoom } from '../../src/node/index.ts';
 import { mount } from '../server/mounted.ts';
 import { released } from './released-code.ts';

@@ -1,5 +1,5 @@
 /** A list that a released Flotilla has deployed, and the releases of a project that has then adopted it. */
-import type { defineMachine } from '../../src/machine/reducer.ts';
+import type { defineMachine } from '../../src/machine/define/reducer.ts';
 import { type ListMachine, type ListOptions, plain, release } from '../machine/releases/lists.ts';
 
 /** The reducer drops padding, so that large commands fill the log and not the state. */

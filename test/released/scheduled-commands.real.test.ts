@@ -1,9 +1,9 @@
 /** Scheduled commands on real servers, and beside the pages and servers of the previous release. */
 import { expect, onTestFinished, test } from 'vitest';
 import { signalingOf } from '../../src/identity/invite.ts';
-import { switchPayload, switchSession } from '../../src/machine/due-entries.ts';
-import { encodeUpgrade } from '../../src/machine/log-command.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { switchPayload, switchSession } from '../../src/machine/log/due-entries.ts';
+import { encodeUpgrade } from '../../src/machine/log/log-command.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { freshDirectory, ServerProcess, visitor } from '../cli/server-process.ts';
 import { callEntry } from '../machine/log.ts';

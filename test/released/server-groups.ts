@@ -1,7 +1,7 @@
 /** The application whose groups are in `3c4d2b2/server.br`, and what they contain. */
 import type { GroupId, PersonId } from '../../src/ids.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
-import type { defineMachine } from '../../src/machine/reducer.ts';
+import type { defineMachine } from '../../src/machine/define/reducer.ts';
 import { madeBy } from './archives.ts';
 
 interface Made {

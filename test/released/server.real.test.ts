@@ -13,7 +13,7 @@ import type { Host } from '../../src/host/host.ts';
 import { enterRoom } from '../../src/features/rooms/enter-room.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
 import type { GroupId } from '../../src/ids.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import * as node from '../../src/node/index.ts';
 import { openHostWith } from '../../src/node/node-host.ts';
 import { socketConnect } from '../../src/transport/socket/socket-connection.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { GroupId } from '../../src/ids.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { joinGroup } from '../../src/node/index.ts';
 import { ended, flotilla, HostedSite, patiently } from '../server/edge/hosted-site.ts';
 import { startWorker, workerEntry } from '../server/edge/hosting.ts';

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
 import type { ClientMessage } from '../../signaling-server/protocol.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { countingPage } from '../server/edge/counting-page.ts';
 import { listBy } from '../server/edge/machines.ts';
 import { Workerd } from '../server/edge/workerd.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
-import { encodeLogCommands, maxElapsedMs } from '../../src/machine/log-command.ts';
+import { encodeLogCommands, maxElapsedMs } from '../../src/machine/log/log-command.ts';
 import { timeEntries } from '../../src/member/time/leader-time.ts';
 import { released } from './released-code.ts';
 

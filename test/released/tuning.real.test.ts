@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket as NodeSocket } from 'ws';
 import type { Group } from '../../src/group/group.ts';
 import type { Host } from '../../src/host/host.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import * as node from '../../src/node/index.ts';
 import { openHostWith } from '../../src/node/node-host.ts';
 import { socketConnect } from '../../src/transport/socket/socket-connection.ts';

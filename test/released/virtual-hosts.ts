@@ -2,7 +2,7 @@
 import { features } from '../../src/features/index.ts';
 import { Host } from '../../src/host/host.ts';
 import { type setSubtle, subtle } from '../../src/identity/subtle.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { wireMinor } from '../../src/transport/wire-minors.ts';
 import { hostId, keys, type Tabs } from '../host/tabs.ts';

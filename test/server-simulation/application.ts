@@ -3,8 +3,8 @@ import { definePersistentMachine } from '../../src/features/persistent-machine/d
 import type { GroupId } from '../../src/ids.ts';
 import type { Author } from '../../src/machine/author.ts';
 import type { ApplyContext, Due, MachineDefinition } from '../../src/machine/machine.ts';
-import { decodeBounded, encodeBounded } from '../../src/machine/plain-data.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { decodeBounded, encodeBounded } from '../../src/machine/data/plain-data.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { userPrefix } from './model/accounts.ts';
 import { checkReading, type Reading, takeReading } from './model/readings.ts';
 import { type ListDatabase, PersistentList } from './persistent-list.ts';

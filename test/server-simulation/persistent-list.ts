@@ -8,7 +8,7 @@ import type {
   SnapshotWriter,
 } from '../../src/features/persistent-machine/persistent-machine.ts';
 import type { ApplyContext } from '../../src/machine/machine.ts';
-import { sectionsOf, StateReader } from '../../src/machine/state-chunks.ts';
+import { sectionsOf, StateReader } from '../../src/machine/snapshot/state-chunks.ts';
 
 /** A tab that ends within this time loses a commit. */
 const commitMs = 30;

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Host } from '../../src/host/host.ts';
 import { memberOptions } from '../../src/host/opening-options.ts';
-import { statelessMachine } from '../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../src/machine/define/stateless-machine.ts';
 import { list } from '../host/tabs.ts';
 import { mount } from './mounted.ts';
 

@@ -1,6 +1,6 @@
 /** A machine whose texts can be deleted, for tests of erasures. */
 import type { MachineDefinition } from '../../src/machine/machine.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 
 /** A list of texts with access control. A command that starts with `-` removes a text. */
 export const wallBy = (define: typeof defineMachine): MachineDefinition<readonly string[], string, null> =>

@@ -8,7 +8,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { fullAccess } from '../../src/identity/derived-keys.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import type { GroupKeys, GroupSecret, InviteKey } from '../../src/identity/stored-keys.ts';
-import { sessionId } from '../../src/machine/log-command.ts';
+import { sessionId } from '../../src/machine/log/log-command.ts';
 import type { Database, GroupRecord, Sighting } from '../../src/storage/database.ts';
 import { IndexedDbDatabase } from '../../src/storage/indexeddb/indexeddb.ts';
 import { LevelDatabase } from '../../src/storage/key-value/leveldb.ts';

@@ -1,7 +1,7 @@
 /** A club whose shared tablet changes its user in each way that needs no confirmation, in virtual time. */
 import { expect } from 'vitest';
 import { peopleOf, personalLinks } from '../../src/group/personal-links.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import type { SomeGroup } from '../../src/sync/context.ts';
 import { formsOf } from '../../src/sync/tracker.ts';
 import type { SyncOptions } from '../../src/sync/types.ts';

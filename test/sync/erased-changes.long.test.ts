@@ -1,6 +1,6 @@
 /** Kept changes are the group's data, so an erasure deletes them. */
 import { expect, onTestFinished, test } from 'vitest';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import type { SomeGroup } from '../../src/sync/context.ts';
 import { trackerOf } from '../../src/sync/tracker.ts';
 import { openCluster } from '../../toolkit/testing/index.ts';

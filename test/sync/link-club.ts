@@ -2,7 +2,7 @@
 import { expect, onTestFinished } from 'vitest';
 import { personalLinks } from '../../src/group/personal-links.ts';
 import type { LocalGroup } from '../../src/host/local-group.ts';
-import { defineMachine, type ReducerMachine } from '../../src/machine/reducer.ts';
+import { defineMachine, type ReducerMachine } from '../../src/machine/define/reducer.ts';
 import type { KeptTable } from '../../src/storage/kept-table.ts';
 import type { SomeGroup, SomeOptions } from '../../src/sync/context.ts';
 import { linkPanelOf, trackerOf } from '../../src/sync/tracker.ts';

@@ -1,7 +1,7 @@
 /** The offers of a copy in a group with roles, and of a copy that replays differently than it did. */
 import { expect, test, vi } from 'vitest';
 import type { HostIdentity } from '../../src/identity/host-keys.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import type { GroupRecord } from '../../src/storage/database.ts';
 import type { MemoryStores } from '../../src/storage/memory.ts';
 import type { SyncNotice, SyncOptions } from '../../src/sync/types.ts';

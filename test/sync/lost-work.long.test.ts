@@ -1,7 +1,7 @@
 /** The offer of the changes that a recovery has dropped, and when their copy may be deleted. */
 import { expect, test, vi } from 'vitest';
 import { RaftError } from '../../src/errors.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import type { SyncOptions } from '../../src/sync/types.ts';
 import { SplitWorld, type User, type WorldOptions } from '../features/recovery/split-world.ts';
 import { TestBrowser } from '../host/browser.ts';

@@ -1,7 +1,7 @@
 /** One browser in virtual time whose tabs track a group of notes, for the tests of drafts and updates. */
 import type { Group } from '../../src/group/group.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import type { MemoryDatabase } from '../../src/storage/memory.ts';
 import type { SomeGroup, SomeOptions } from '../../src/sync/context.ts';
 import { trackerOf } from '../../src/sync/tracker.ts';

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { deleteDrafts } from '../../src/browser/kept-text.ts';
 import { personalLinks } from '../../src/group/personal-links.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import type { SomeGroup } from '../../src/sync/context.ts';
 import { linkPanelOf } from '../../src/sync/tracker.ts';
 import type { SyncNotice, SyncOptions } from '../../src/sync/types.ts';

@@ -1,7 +1,7 @@
 /** The console's advice when a browser opens another user's personal link. */
 import { expect, test } from 'vitest';
 import { personalLinks } from '../../src/group/personal-links.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { trackSync } from '../../src/sync/track-sync.ts';
 import { openCluster } from '../../toolkit/testing/index.ts';
 import { collectWarnings } from '../warnings.ts';

@@ -7,7 +7,7 @@ import type { Group } from '../../src/group/group.ts';
 import type { Host } from '../../src/host/host.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import type { GroupId } from '../../src/ids.ts';
-import { defineMachine, type ReducerMachine } from '../../src/machine/reducer.ts';
+import { defineMachine, type ReducerMachine } from '../../src/machine/define/reducer.ts';
 import type { KeptRow, KeptTable } from '../../src/storage/kept-table.ts';
 import { MemoryDatabase, MemoryStores } from '../../src/storage/memory.ts';
 import type { RecordTables } from '../../src/storage/record-tables.ts';

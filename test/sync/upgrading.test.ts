@@ -1,6 +1,6 @@
 /** When a tracker upgrades its group, and when it must not. */
 import { expect, test } from 'vitest';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { trackSync } from '../../src/sync/track-sync.ts';
 import { SplitWorld } from '../features/recovery/split-world.ts';
 import { list, Tabs } from '../host/tabs.ts';

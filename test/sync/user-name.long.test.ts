@@ -1,7 +1,7 @@
 /** A name in presence is stored like a change: before the status says "saved", and across a close or a reload. */
 import { beforeEach, expect, test } from 'vitest';
 import type { OutboxOption } from '../../src/host/opening-options.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import type { SomeGroup } from '../../src/sync/context.ts';
 import { createPageContext } from '../../src/sync/create-context.ts';
 import { pageEnvironment } from '../../src/sync/page-environment.ts';

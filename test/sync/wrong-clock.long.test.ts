@@ -1,7 +1,7 @@
 /** Predictions and the notice in a page whose clock is wrong, with and without a server. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { predictionStore } from '../../src/bindings/prediction-store.ts';
-import { defineMachine } from '../../src/machine/reducer.ts';
+import { defineMachine } from '../../src/machine/define/reducer.ts';
 import type { SomeGroup } from '../../src/sync/context.ts';
 import { trackerOf } from '../../src/sync/tracker.ts';
 import type { SyncTracker } from '../../src/sync/types.ts';

@@ -4,7 +4,7 @@
  */
 import { hostOf } from '../../src/ids.ts';
 import { nameIn } from '../../src/group/presence.ts';
-import type { AppliedCommand } from '../../src/machine/committed-command.ts';
+import type { AppliedCommand } from '../../src/machine/log/committed-command.ts';
 import { type AnyGroup, earlierCommands, type SeenCommand } from './earlier-commands.ts';
 import { diffStates, type StateDiff } from './state-diff.ts';
 import { shorten, textOf } from './value-text.ts';

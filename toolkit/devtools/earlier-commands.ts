@@ -4,10 +4,10 @@
  */
 import { RaftError } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
-import { type CommittedCommand, reasonOf } from '../../src/machine/committed-command.ts';
+import { type CommittedCommand, reasonOf } from '../../src/machine/log/committed-command.ts';
 import { CommandContext, type MachineDefinition, type MachineInstance } from '../../src/machine/machine.ts';
-import { withSeal } from '../../src/machine/rules-scope.ts';
-import { type Seal, sealAt } from '../../src/machine/seal.ts';
+import { withSeal } from '../../src/machine/environment/rules-scope.ts';
+import { type Seal, sealAt } from '../../src/machine/environment/seal.ts';
 import { diffStates } from './state-diff.ts';
 
 export type AnyGroup = Group<unknown, unknown, unknown>;

@@ -4,7 +4,7 @@
  */
 import { invalid } from '../../src/arguments.ts';
 import type { Entry, NodeId, PersistentState } from '../../src/core/types.ts';
-import { encodeCommand, encodeLogCommand, sessionId } from '../../src/machine/log-command.ts';
+import { encodeCommand, encodeLogCommand, sessionId } from '../../src/machine/log/log-command.ts';
 import { registers } from './clients/register-machine.ts';
 
 const entryForm = /^([1-9]\d?)(?:([a-z])=(\w{1,10}))?$/;

@@ -5,7 +5,7 @@
  */
 import { type Random, seededRandom } from '../../src/core/random.ts';
 import type { TimingOptions } from '../../src/member/timing-option.ts';
-import { defaultSessionLimits, type SessionLimits } from '../../src/machine/sessions.ts';
+import { defaultSessionLimits, type SessionLimits } from '../../src/machine/apply/sessions.ts';
 import {
   type MemberOptions,
   type VoterPolicy,

@@ -31,7 +31,7 @@ export type { VirtualServer } from './virtual/server/virtual-server.ts';
 export type { Entry, HardState, LogStart, PersistentState, Snapshot } from '../../src/core/types.ts';
 export { RaftError } from '../../src/errors.ts';
 export { withSeal } from './with-seal.ts';
-export type { Seal } from '../../src/machine/seal.ts';
+export type { Seal } from '../../src/machine/environment/seal.ts';
 export type { Batch, Durability, SnapshotPart, Storage } from '../../src/storage/storage.ts';
 export {
   type AcceptanceCase,

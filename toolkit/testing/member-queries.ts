@@ -1,6 +1,6 @@
 /** Asks and names a cluster's members, for the waits in `cluster.ts` and `convergence.ts`. */
 import type { GroupStatus } from '../../src/group/status.ts';
-import { isLogOnly } from '../../src/machine/log-command.ts';
+import { isLogOnly } from '../../src/machine/log/log-command.ts';
 
 /** Returns the members that only store the log: servers and always-on members. */
 export const serversIn = ({ member }: GroupStatus): GroupStatus['member']['members'] =>

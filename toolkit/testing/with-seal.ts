@@ -1,7 +1,7 @@
 /** Lets a unit test call a reducer as a sealed group does. */
 import { flag, integerInRange, object, oneOf, orNull, text, validateFunction, validator } from '../../src/arguments.ts';
-import { withSeal as inScope } from '../../src/machine/rules-scope.ts';
-import type { RunOptions, Seal } from '../../src/machine/seal.ts';
+import { withSeal as inScope } from '../../src/machine/environment/rules-scope.ts';
+import type { RunOptions, Seal } from '../../src/machine/environment/seal.ts';
 
 const validateOptions = object<RunOptions>({ pinned: flag, region: oneOf('group', 'utc', 'own') }, 'pinned', 'region');
 

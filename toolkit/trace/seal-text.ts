@@ -1,8 +1,8 @@
 /** Labels the entries that upgrade or seal a group, which would otherwise look like commands without content. */
 import type { Entry } from '../../src/core/types.ts';
-import { decodeHeader, decodePayload } from '../../src/machine/log-command.ts';
-import { isFence } from '../../src/machine/seal-entries.ts';
-import { decodeTerms } from '../../src/machine/seal.ts';
+import { decodeHeader, decodePayload } from '../../src/machine/log/log-command.ts';
+import { isFence } from '../../src/machine/log/seal-entries.ts';
+import { decodeTerms } from '../../src/machine/environment/seal.ts';
 
 /** Returns a text such as `version 1`, `fence` or `seal: version 1, UTC, de-DE`; undefined for any other entry. */
 export function sealText({ kind, data }: Entry): string | undefined {

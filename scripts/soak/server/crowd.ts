@@ -4,7 +4,7 @@ import type { Random } from '../../../src/core/random.ts';
 import { RaftError } from '../../../src/errors.ts';
 import type { Group } from '../../../src/group/group.ts';
 import type { NodeId } from '../../../src/core/types.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import type { MemoryDatabase } from '../../../src/storage/memory.ts';
 import { newBrowser, openVisitor } from '../../shared/serve-process.ts';
 

@@ -8,7 +8,7 @@ import { randomBytes } from '../../identity/crypto.ts';
 import { relationOf } from '../../identity/group-generation.ts';
 import { makeIdentity } from '../../identity/host-keys.ts';
 import type { GroupId } from '../../ids.ts';
-import { missingIds } from '../../machine/command-ids.ts';
+import { missingIds } from '../../machine/log/command-ids.ts';
 import { nameOfStore } from '../../server/hosting/backup/backup-folder.ts';
 import type { OpenedBackup } from '../../server/hosting/backup/folder-content.ts';
 import { markOfLog } from '../../server/hosting/backup/site-transfer.ts';

@@ -11,7 +11,7 @@
 import type { Clock } from '../../clock.ts';
 import type { NodeId } from '../../core/types.ts';
 import { hostOf, type InviteId, type PersonId } from '../../ids.ts';
-import { proposalIn } from '../../machine/command-ids.ts';
+import { proposalIn } from '../../machine/log/command-ids.ts';
 import type { MissedTime } from './member/command-gate.ts';
 import type { Member } from '../../member/member.ts';
 import type { UserRecord } from './table/records.ts';

@@ -17,8 +17,8 @@ import { copiedFrom, type Generation, signedGroup } from '../../identity/group-g
 import type { HostSigner } from '../../identity/host-keys.ts';
 import type { GroupId, HostId, PersonId } from '../../ids.ts';
 import { ReplicatedMachine } from '../../machine/replicated-machine.ts';
-import { sharedSections } from '../../machine/snapshot-stream.ts';
-import { statelessMachine } from '../../machine/stateless-machine.ts';
+import { sharedSections } from '../../machine/snapshot/snapshot-stream.ts';
+import { statelessMachine } from '../../machine/define/stateless-machine.ts';
 import type { Database, GroupRecord } from '../../storage/database.ts';
 import { LogVerifier } from './log-verifier.ts';
 import { operationIn } from './member/command-gate.ts';

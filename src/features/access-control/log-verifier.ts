@@ -4,9 +4,9 @@ import { type Generation, recoveryBefore, signedGroup } from '../../identity/gro
 import type { HostSigner } from '../../identity/host-keys.ts';
 import { carriesRights, isMerge, rightsEntryOffset } from '../../identity/rights-recovery.ts';
 import type { GroupId } from '../../ids.ts';
-import type { Proof } from '../../machine/command-policy.ts';
-import { dueSession } from '../../machine/due-entries.ts';
-import { sessionId } from '../../machine/log-command.ts';
+import type { Proof } from '../../machine/apply/command-policy.ts';
+import { dueSession } from '../../machine/log/due-entries.ts';
+import { sessionId } from '../../machine/log/log-command.ts';
 import { WebCryptoKeys } from './keys/device-keys.ts';
 import { authenticateEntry, headOf } from './member/entry-proofs.ts';
 import { AccessTable } from './table/access-table.ts';

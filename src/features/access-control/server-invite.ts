@@ -3,7 +3,7 @@ import type { Clock } from '../../clock.ts';
 import type { HostingStatus } from '../../group/status.ts';
 import { encodeInvite } from '../../identity/invite.ts';
 import { hostOf, type InviteId, type NodeId } from '../../ids.ts';
-import { isLogOnly } from '../../machine/log-command.ts';
+import { isLogOnly } from '../../machine/log/log-command.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import { readGroupDate } from './invite-expiry.ts';
 import { noInviteKey } from './keys/invite-key.ts';

@@ -1,9 +1,9 @@
 /** The machine that `developmentMode` returns. It delegates to the code that was defined last under its name. */
-import { decodeBounded } from '../../machine/plain-data.ts';
-import { developmentName } from '../../machine/development-name.ts';
+import { decodeBounded } from '../../machine/data/plain-data.ts';
+import { developmentName } from '../../machine/define/development-name.ts';
 import type { ApplyContext, Pinning, Restorer } from '../../machine/machine.ts';
-import type { Applied, ReducerMachine } from '../../machine/reducer.ts';
-import type { GroupRegion } from '../../machine/seal.ts';
+import type { Applied, ReducerMachine } from '../../machine/define/reducer.ts';
+import type { GroupRegion } from '../../machine/environment/seal.ts';
 import { type AnyDefinition, type AnyInstance, Edition } from './edition.ts';
 import { FirstOutcomes } from './first-outcomes.ts';
 import { append, type Journal, readStep } from './journal.ts';

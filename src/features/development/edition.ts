@@ -1,5 +1,5 @@
 /** One definition of a machine in development mode, from the moment that its module has run until the next edit. */
-import { isExhaustion, reasonOf } from '../../machine/committed-command.ts';
+import { isExhaustion, reasonOf } from '../../machine/log/committed-command.ts';
 import {
   type ApplyContext,
   type CommandResult,
@@ -8,8 +8,8 @@ import {
   type MachineInstance,
 } from '../../machine/machine.ts';
 import { identityHint, nondeterminismHint, withShiftedDate } from '../../nondeterminism.ts';
-import { differenceOf } from '../../machine/plain-difference.ts';
-import { currentSeal } from '../../machine/rules-scope.ts';
+import { differenceOf } from '../../machine/data/plain-difference.ts';
+import { currentSeal } from '../../machine/environment/rules-scope.ts';
 import { EnvironmentCheck } from './environment-check.ts';
 import type { FirstOutcomes } from './first-outcomes.ts';
 import { IdentityCheck, type Outcome } from './identity-check.ts';

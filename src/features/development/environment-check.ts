@@ -1,8 +1,8 @@
 /** Finds a reducer that depends on the time zone, the locale or the sorting algorithm. */
-import { reasonOf } from '../../machine/committed-command.ts';
-import { type Cause, causesIn, findDependence } from '../../machine/environment-trials.ts';
+import { reasonOf } from '../../machine/log/committed-command.ts';
+import { type Cause, causesIn, findDependence } from '../../machine/environment/environment-trials.ts';
 import { type ApplyContext, copyContext, type MachineInstance } from '../../machine/machine.ts';
-import { differenceOf } from '../../machine/plain-difference.ts';
+import { differenceOf } from '../../machine/data/plain-difference.ts';
 import { withShiftedDate } from '../../nondeterminism.ts';
 import type { Outcome } from './identity-check.ts';
 import { isEqual } from './unshared-copy.ts';

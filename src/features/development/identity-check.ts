@@ -2,10 +2,10 @@
  * Finds a reducer that depends on the identity of its state's objects, by also applying each command to the state as a
  * snapshot would restore it. Development mode itself never restores a state, so only production would fail.
  */
-import { reasonOf } from '../../machine/committed-command.ts';
+import { reasonOf } from '../../machine/log/committed-command.ts';
 import { type ApplyContext, copyContext } from '../../machine/machine.ts';
-import { sizeOf } from '../../machine/plain-data.ts';
-import { differenceOf } from '../../machine/plain-difference.ts';
+import { sizeOf } from '../../machine/data/plain-data.ts';
+import { differenceOf } from '../../machine/data/plain-difference.ts';
 import { taggedRelease, withoutTag } from '../../machine/releases/fingerprint.ts';
 import type { Line } from '../../machine/releases/release-instance.ts';
 import type { Rules } from '../../machine/releases/release.ts';

@@ -6,9 +6,9 @@ import type { NodeId } from '../../core/types.ts';
 import { FieldReader } from '../../encoding/field-reader.ts';
 import { decode, encode } from '../../encoding/msgpack.ts';
 import type { PersonId } from '../../ids.ts';
-import { dueContext } from '../../machine/due-entries.ts';
+import { dueContext } from '../../machine/log/due-entries.ts';
 import type { ApplyContext } from '../../machine/machine.ts';
-import { decodeSeal, encodeSeal, type Seal } from '../../machine/seal.ts';
+import { decodeSeal, encodeSeal, type Seal } from '../../machine/environment/seal.ts';
 
 /** One input of a machine. A journal starts with `create`. */
 export type Step =

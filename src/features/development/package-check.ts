@@ -2,8 +2,8 @@
  * Refuses the packages of `caching-packages.ts` while the rules run. The developer's own page shows no fault, because
  * it has the group's region. So the check looks at who calls the built-in functions that these packages depend on.
  */
-import { cachingPackages, cachingRefusal } from '../../machine/caching-packages.ts';
-import { ownerOf, replace } from '../../machine/pinning.ts';
+import { cachingPackages, cachingRefusal } from '../../machine/environment/caching-packages.ts';
+import { ownerOf, replace } from '../../machine/environment/pinning.ts';
 
 /** Reading a stack is slow, so these limit how many other callers are examined. */
 const maxCallsPerCommand = 50;

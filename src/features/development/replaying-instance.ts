@@ -1,10 +1,10 @@
 /** A machine instance that replicates a journal of commands, and derives its state from it with the newest code. */
 import type { RaftError } from '../../errors.ts';
-import { isExhaustion, reasonOf } from '../../machine/committed-command.ts';
+import { isExhaustion, reasonOf } from '../../machine/log/committed-command.ts';
 import { type ApplyContext, type CommandResult, copyContext, type DueSource } from '../../machine/machine.ts';
-import { currentSeal, withSeal } from '../../machine/rules-scope.ts';
-import { Schedule } from '../../machine/schedule.ts';
-import type { Seal } from '../../machine/seal.ts';
+import { currentSeal, withSeal } from '../../machine/environment/rules-scope.ts';
+import { Schedule } from '../../machine/apply/schedule.ts';
+import type { Seal } from '../../machine/environment/seal.ts';
 import type { AnyInstance, Edition } from './edition.ts';
 import { append, type Journal, sectionsOf, type Step, stepsOf } from './journal.ts';
 

@@ -3,9 +3,9 @@
  * reuses the unchanged parts of the preceding one, so that its cost depends only on what a command has changed.
  */
 import { isTable, type Table } from '../../encoding/immutable-sorted-map.ts';
-import { isDate } from '../../machine/plain-data.ts';
-import { differenceOf } from '../../machine/plain-difference.ts';
-import { thawed } from '../../machine/thawed.ts';
+import { isDate } from '../../machine/data/plain-data.ts';
+import { differenceOf } from '../../machine/data/plain-difference.ts';
+import { thawed } from '../../machine/data/thawed.ts';
 
 /** A value and its unshared copy. */
 export interface Copied {

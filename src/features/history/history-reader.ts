@@ -1,11 +1,11 @@
 /** Turns the sections of a stored state back into a state, for `read` and `readRaw` of `group.history`. */
 import type { AnyMachine } from '../../host/feature.ts';
-import { upgradeRequired } from '../../machine/group-version.ts';
+import { upgradeRequired } from '../../machine/apply/group-version.ts';
 import type { MachineInstance } from '../../machine/machine.ts';
 import { taggedRelease } from '../../machine/releases/fingerprint.ts';
-import { withSeal } from '../../machine/rules-scope.ts';
-import type { Seal } from '../../machine/seal.ts';
-import { StateReader } from '../../machine/state-chunks.ts';
+import { withSeal } from '../../machine/environment/rules-scope.ts';
+import type { Seal } from '../../machine/environment/seal.ts';
+import { StateReader } from '../../machine/snapshot/state-chunks.ts';
 import type { HistoryRecord } from '../../storage/history-store.ts';
 
 export interface StoredSections extends Pick<HistoryRecord, 'version' | 'form'> {

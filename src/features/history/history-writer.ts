@@ -8,7 +8,7 @@
  */
 import { warnOnce } from '../../group/ignored-options.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
-import { reasonOf } from '../../machine/committed-command.ts';
+import { reasonOf } from '../../machine/log/committed-command.ts';
 import { SerialQueue } from '../../queue.ts';
 import type { HistoryChange, HistoryHead, HistoryRecord, HistoryStore } from '../../storage/history-store.ts';
 import type { DeletionGuard, HistoryView } from './deletion-guard.ts';

@@ -4,7 +4,7 @@
  */
 import { callOptions, validateFunction } from '../../arguments.ts';
 import type { OpensStore } from '../../host/stored-member.ts';
-import { byteCodec, type ByteMachineOptions, byteMachineValidators } from '../../machine/define-byte-machine.ts';
+import { byteCodec, type ByteMachineOptions, byteMachineValidators } from '../../machine/define/define-byte-machine.ts';
 import type { ApplyContext, AuthoredContext, MachineDefinition, May } from '../../machine/machine.ts';
 import type { PersistentMachine, StreamingMachine } from './persistent-machine.ts';
 import { type DatabaseOwner, StoreOpener } from './store-opener.ts';

@@ -3,7 +3,7 @@
  * grow as large as the state, or faster than a snapshot is stored.
  */
 import { concatenate } from '../../encoding/concatenate.ts';
-import { splitIntoChunks } from '../../machine/snapshot-stream.ts';
+import { splitIntoChunks } from '../../machine/snapshot/snapshot-stream.ts';
 
 /** A snapshot is stored at least this many times as fast as commands arrive, so the log grows by an eighth of it. */
 const minLead = 8;

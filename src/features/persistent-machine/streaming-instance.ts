@@ -5,8 +5,8 @@
 import { invalid } from '../../arguments.ts';
 import type { Index } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
-import { reasonOf } from '../../machine/committed-command.ts';
-import { type ByteMachineOptions, copyDueCommand } from '../../machine/define-byte-machine.ts';
+import { reasonOf } from '../../machine/log/committed-command.ts';
+import { type ByteMachineOptions, copyDueCommand } from '../../machine/define/define-byte-machine.ts';
 import {
   type ApplyContext,
   checkPermission,
@@ -15,8 +15,8 @@ import {
   type May,
   type Restorer,
 } from '../../machine/machine.ts';
-import { encodeDue } from '../../machine/schedule.ts';
-import type { DigestWork } from '../../machine/state-digest.ts';
+import { encodeDue } from '../../machine/apply/schedule.ts';
+import type { DigestWork } from '../../machine/snapshot/state-digest.ts';
 import { isBytes } from '../../realms.ts';
 import type { SnapshotWriter, StreamingMachine } from './persistent-machine.ts';
 

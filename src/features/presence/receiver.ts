@@ -5,8 +5,8 @@
  */
 import type { Clock } from '../../clock.ts';
 import type { NodeId } from '../../core/types.ts';
-import { decodeBounded } from '../../machine/plain-data.ts';
-import { differenceOf } from '../../machine/plain-difference.ts';
+import { decodeBounded } from '../../machine/data/plain-data.ts';
+import { differenceOf } from '../../machine/data/plain-difference.ts';
 import type { PresenceMessage } from '../../transport/messages.ts';
 import { RateLimit } from '../../transport/rate-limit.ts';
 

@@ -3,7 +3,7 @@ import type { NodeId } from '../../core/types.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
 import { serverKeyOf } from '../../identity/invite.ts';
-import { isLogOnly } from '../../machine/log-command.ts';
+import { isLogOnly } from '../../machine/log/log-command.ts';
 import type { PresenceRoute, RelayedPresence } from '../../transport/messages.ts';
 import type { PeerLink } from '../../transport/transport.ts';
 import type { PresenceExchange } from './presence-exchange.ts';

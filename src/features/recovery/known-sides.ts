@@ -12,7 +12,7 @@ import { type Generation, relationOf } from '../../identity/group-generation.ts'
 import type { KnownSide } from '../../identity/known-side.ts';
 import { switchedYield } from '../../identity/pending-yield.ts';
 import { type HostId, hostOf } from '../../ids.ts';
-import { isLogOnly } from '../../machine/log-command.ts';
+import { isLogOnly } from '../../machine/log/log-command.ts';
 import type { SideWatch } from './recovery-steps.ts';
 
 const maxSides = 32;

@@ -3,9 +3,9 @@ import type { Entry } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import type { GroupCopy } from '../../group/split.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
-import { convertPayload } from '../../machine/command-conversion.ts';
-import { proposalIn } from '../../machine/command-ids.ts';
-import { decodeCommand } from '../../machine/log-command.ts';
+import { convertPayload } from '../../machine/define/command-conversion.ts';
+import { proposalIn } from '../../machine/log/command-ids.ts';
+import { decodeCommand } from '../../machine/log/log-command.ts';
 import { entriesOf, type GroupRecord, storeOf } from '../../storage/database.ts';
 
 /** @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, or the reason why the group has stopped */

@@ -1,13 +1,13 @@
 /** Finds the commands that a member lacks in comparison with the cloned or recovered replica that it replaces (I4). */
 import type { Entry } from '../../core/types.ts';
 import type { AnyMachine } from '../../host/feature.ts';
-import type { CommandPolicy } from '../../machine/command-policy.ts';
-import { decodeCommand, decodePayload, type SessionId } from '../../machine/log-command.ts';
+import type { CommandPolicy } from '../../machine/apply/command-policy.ts';
+import { decodeCommand, decodePayload, type SessionId } from '../../machine/log/log-command.ts';
 import { isUnapplied } from '../../machine/replicated-machine.ts';
-import { isSealSession } from '../../machine/seal-entries.ts';
+import { isSealSession } from '../../machine/log/seal-entries.ts';
 import type { LogEntry, LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
-import { type History, missingIds, proposalIn } from '../../machine/command-ids.ts';
+import { type History, missingIds, proposalIn } from '../../machine/log/command-ids.ts';
 import { digestOfState } from '../../member/snapshots/replay-check.ts';
 import type { LostEntries } from '../../storage/retained-log.ts';
 import type { StoredDigest } from '../../storage/storage.ts';

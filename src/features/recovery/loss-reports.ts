@@ -4,7 +4,7 @@ import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
 import type { GroupId } from '../../ids.ts';
-import { isLogOnly } from '../../machine/log-command.ts';
+import { isLogOnly } from '../../machine/log/log-command.ts';
 import type { LogEntry } from '../../member/member-status.ts';
 import { maxLostIds } from '../../transport/messages.ts';
 

@@ -8,7 +8,7 @@ import { deleteStored } from '../../host/delete-stored.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import { randomOf } from '../../host/platform.ts';
 import type { GroupId } from '../../ids.ts';
-import { isLogOnly } from '../../machine/log-command.ts';
+import { isLogOnly } from '../../machine/log/log-command.ts';
 import type { LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
 import { entriesOf, type GroupRecord, storeOf, type Database } from '../../storage/database.ts';

@@ -13,7 +13,7 @@ import type { GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
 import { type Generation, relationOf } from '../../identity/group-generation.ts';
 import { type HostId, hostOf } from '../../ids.ts';
-import { isLogOnly } from '../../machine/log-command.ts';
+import { isLogOnly } from '../../machine/log/log-command.ts';
 import type { Rival } from '../../identity/rival.ts';
 import type { RecoveryPermissions } from './recovery-steps.ts';
 import { rejects, staysApart, survivorOf } from './survivor.ts';

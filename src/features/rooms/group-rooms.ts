@@ -22,7 +22,7 @@ import {
   type RoomKey,
 } from '../../identity/group-room.ts';
 import { type GroupId, roomMember } from '../../ids.ts';
-import { isLogOnly } from '../../machine/log-command.ts';
+import { isLogOnly } from '../../machine/log/log-command.ts';
 import { describeGroup } from './describe-group.ts';
 import { roomOf } from './room-discovery.ts';
 import { mergeRooms } from './room-list.ts';

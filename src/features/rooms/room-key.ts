@@ -13,7 +13,7 @@ import { subtle } from '../../identity/subtle.ts';
 import { fullAccess } from '../../identity/derived-keys.ts';
 import type { RoomKey } from '../../identity/group-room.ts';
 import { type GroupId, groupIdBytes } from '../../ids.ts';
-import { previewSuffixOf } from '../../machine/preview-name.ts';
+import { previewSuffixOf } from '../../machine/define/preview-name.ts';
 import { bufferBytes } from '../../realms.ts';
 
 /** The iteration count that OWASP recommends for PBKDF2-HMAC-SHA-256. It makes each guess of a name expensive. */

@@ -9,7 +9,7 @@ import type { GroupStatus, HibernationStatus } from '../../group/status.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
-import { isLogOnly } from '../../machine/log-command.ts';
+import { isLogOnly } from '../../machine/log/log-command.ts';
 import type { LowShareNotice } from '../../transport/transport.ts';
 import { ConnectionHibernation, type HibernatingGroup } from './connection-hibernation.ts';
 

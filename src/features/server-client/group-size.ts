@@ -3,8 +3,8 @@ import { RaftError } from '../../errors.ts';
 import type { GroupSize } from '../../group/group-init.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import { serverKeyOf } from '../../identity/invite.ts';
-import { exemptBytes } from '../../machine/snapshot-size.ts';
-import { lengthBytes, sharedSections } from '../../machine/snapshot-stream.ts';
+import { exemptBytes } from '../../machine/snapshot/snapshot-size.ts';
+import { lengthBytes, sharedSections } from '../../machine/snapshot/snapshot-stream.ts';
 
 /** See `Group.size`. */
 export function measureGroup({ machine, record, attachment, replicas }: FeatureContext): GroupSize {

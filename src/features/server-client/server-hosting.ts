@@ -7,7 +7,7 @@ import type { HostingStatus } from '../../group/status.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import { haveSameHost } from '../../ids.ts';
-import { isLogOnly } from '../../machine/log-command.ts';
+import { isLogOnly } from '../../machine/log/log-command.ts';
 import type { GroupHibernation } from './group-hibernation.ts';
 import { replacedServer } from './hosting-refusal.ts';
 import { registerWithServer } from './server-registration.ts';

@@ -12,7 +12,7 @@ import type { FeatureContext } from '../../host/feature-context.ts';
 import type { FeatureMessage, GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
 import { hostOf } from '../../ids.ts';
-import { isLogOnly } from '../../machine/log-command.ts';
+import { isLogOnly } from '../../machine/log/log-command.ts';
 import type { PeerLink, VersionMismatch } from '../../transport/transport.ts';
 
 const mismatchOf = (reason: Mismatch['cause']['reason'], mayBeNeeded = true): Mismatch => ({

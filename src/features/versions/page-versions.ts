@@ -10,8 +10,8 @@ import type { FeatureContext } from '../../host/feature-context.ts';
 import type { FeatureMessage, GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
 import { haveSameHost } from '../../ids.ts';
-import { isLogOnly } from '../../machine/log-command.ts';
-import { differenceOf } from '../../machine/plain-difference.ts';
+import { isLogOnly } from '../../machine/log/log-command.ts';
+import { differenceOf } from '../../machine/data/plain-difference.ts';
 import { type LinkedVoter, maxLinkedVoters, type PageVersions } from '../../transport/messages.ts';
 import type { Admission } from '../../transport/transport.ts';
 

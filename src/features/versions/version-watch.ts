@@ -10,8 +10,8 @@ import type { AwaitedOwner, AwaitedVoter, PendingUpgrade, Versions } from '../..
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { FeatureMessage, GroupFeature } from '../../host/feature.ts';
 import { haveSameHost, type HostId, hostOf } from '../../ids.ts';
-import { isLogOnly } from '../../machine/log-command.ts';
-import { differenceOf } from '../../machine/plain-difference.ts';
+import { isLogOnly } from '../../machine/log/log-command.ts';
+import { differenceOf } from '../../machine/data/plain-difference.ts';
 import type { PeerStatus } from '../../member/peer-reports.ts';
 import { describeUpgrade } from './describe-upgrade.ts';
 import type { AnnouncedVersions } from './page-versions.ts';

@@ -6,7 +6,7 @@
  * - An upgrade has no body, so the id of its session names the release of the page that sends it.
  * - The first section of the machine's part of a snapshot is a tag.
  */
-import type { DecodedPayload, SessionId } from '../log-command.ts';
+import type { DecodedPayload, SessionId } from '../log/log-command.ts';
 
 /** Ten hexadecimal digits. */
 export type Fingerprint = string & { readonly __brand: 'Fingerprint' };

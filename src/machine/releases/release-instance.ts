@@ -7,7 +7,7 @@
  * is always identified.
  */
 import type { RaftError } from '../../errors.ts';
-import { releaseRequired, VersionNotInForce } from '../group-version.ts';
+import { releaseRequired, VersionNotInForce } from '../apply/group-version.ts';
 import {
   type ApplyContext,
   type CommandResult,
@@ -15,9 +15,9 @@ import {
   type MachineDefinition,
   type MachineInstance,
 } from '../machine.ts';
-import { type MigratedView, viewOf } from '../migrated-view.ts';
-import { withInheritedPins } from '../pinning.ts';
-import type { DigestWork } from '../state-digest.ts';
+import { type MigratedView, viewOf } from '../define/migrated-view.ts';
+import { withInheritedPins } from '../environment/pinning.ts';
+import type { DigestWork } from '../snapshot/state-digest.ts';
 import {
   emptyTag,
   firstReleaseVersion,

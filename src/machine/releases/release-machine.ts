@@ -6,11 +6,11 @@
  * **line**, which `ReplicatedMachine.definition` returns. The object that the application holds knows no group.
  */
 import { invalid } from '../../arguments.ts';
-import type { Conversion } from '../command-conversion.ts';
-import { releaseRequired } from '../group-version.ts';
+import type { Conversion } from '../define/command-conversion.ts';
+import { releaseRequired } from '../apply/group-version.ts';
 import type { ApplyContext, MachineDefinition, MachineInstance, Pinning, Restorer } from '../machine.ts';
-import { decodeBounded } from '../plain-data.ts';
-import type { GroupRegion, RunOptions } from '../seal.ts';
+import { decodeBounded } from '../data/plain-data.ts';
+import type { GroupRegion, RunOptions } from '../environment/seal.ts';
 import { type Fingerprint, firstReleaseVersion, hasTag, isEmptyTag, taggedRelease, withoutTag } from './fingerprint.ts';
 import { type Line, ReleaseInstance } from './release-instance.ts';
 import { Release, type Rules, type Step } from './release.ts';

@@ -6,10 +6,10 @@
  * Two branches can give one version number to different code. Whatever decides the meaning of an entry therefore starts
  * from a fingerprint, and looks only at that release and its ancestors, which are the same in all code that has it.
  */
-import type { Conversion } from '../command-conversion.ts';
-import { runMigration } from '../guarded-rules.ts';
+import type { Conversion } from '../define/command-conversion.ts';
+import { runMigration } from '../environment/guarded-rules.ts';
 import type { MachineDefinition, MachineInstance, Pinning } from '../machine.ts';
-import { differenceOf } from '../plain-difference.ts';
+import { differenceOf } from '../data/plain-difference.ts';
 import { type Fingerprint, tagOf, withoutTag, withTag } from './fingerprint.ts';
 
 /** The reducer of one release, without predecessors; or the adopted machine, with its chain of them. */

@@ -1,6 +1,6 @@
 /** The leader's record of the commands that it has appended, which `CommandAppender` consults for each batch. */
 import type { Index, Term } from '../../core/types.ts';
-import type { SessionId } from '../../machine/log-command.ts';
+import type { SessionId } from '../../machine/log/log-command.ts';
 
 /** The maximum number of sessions that a member tracks for forwarding. */
 export const maxSessions = 10_000;

@@ -11,9 +11,9 @@
 import { votersOf } from '../../core/configuration.ts';
 import type { Raft } from '../../core/raft.ts';
 import type { Index, NodeId } from '../../core/types.ts';
-import { founding } from '../../machine/access-control-start.ts';
-import { isReservedVersion } from '../../machine/compatibility.ts';
-import { dueSession, isDuePayload, isSwitch } from '../../machine/due-entries.ts';
+import { founding } from '../../machine/apply/access-control-start.ts';
+import { isReservedVersion } from '../../machine/log/compatibility.ts';
+import { dueSession, isDuePayload, isSwitch } from '../../machine/log/due-entries.ts';
 import {
   encodeLogCommands,
   encodeUpgrade,
@@ -23,8 +23,8 @@ import {
   setsMinimum,
   type SessionId,
   sessionId,
-} from '../../machine/log-command.ts';
-import { fencedVersion, whenHarmless } from '../../machine/seal-entries.ts';
+} from '../../machine/log/log-command.ts';
+import { fencedVersion, whenHarmless } from '../../machine/log/seal-entries.ts';
 import type { ProposeRefusalReason } from '../../transport/messages.ts';
 import type { CommandSigning } from '../member-policy.ts';
 import type { PeerReports } from '../peer-reports.ts';

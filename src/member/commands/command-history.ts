@@ -6,7 +6,7 @@
 import type { Entry, Index, NodeId } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import type { Author } from '../../machine/author.ts';
-import type { AppliedCommand } from '../../machine/committed-command.ts';
+import type { AppliedCommand } from '../../machine/log/committed-command.ts';
 import { Queue } from '../../queue.ts';
 
 export interface HistoryLimits {

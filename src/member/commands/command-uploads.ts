@@ -6,7 +6,7 @@
  * The rest of the message is still sent, even without commands. It acts as a probe: if an omitted command is missing,
  * the leader refuses the message, and the next attempt is complete.
  */
-import type { SessionId } from '../../machine/log-command.ts';
+import type { SessionId } from '../../machine/log/log-command.ts';
 import type { Propose, ProposeRefused } from '../../transport/messages.ts';
 import type { Transport } from '../../transport/transport.ts';
 import { maxSessions } from './accepted-sequences.ts';

@@ -5,7 +5,7 @@
  */
 import type { Entry } from '../../core/types.ts';
 import type { RaftError } from '../../errors.ts';
-import type { AppliedCommand } from '../../machine/committed-command.ts';
+import type { AppliedCommand } from '../../machine/log/committed-command.ts';
 import type { MachineDefinition } from '../../machine/machine.ts';
 import { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import type { CommandSigning } from '../member-policy.ts';

@@ -2,7 +2,7 @@
  * The pending proposals, in the order in which they are sent to the leader: first those with consecutive sequence
  * numbers in the session, then those without a number. All sequence numbers before the first proposal are settled.
  */
-import { isCommand, type SessionId } from '../../machine/log-command.ts';
+import { isCommand, type SessionId } from '../../machine/log/log-command.ts';
 import { Queue } from '../../queue.ts';
 import type { Maker } from '../../storage/storage.ts';
 import type { Proposal, ProposalHandle, RestoredProposal } from './proposal.ts';

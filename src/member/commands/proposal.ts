@@ -4,7 +4,7 @@
  */
 import type { Index } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
-import { userMessageOf } from '../../machine/committed-command.ts';
+import { userMessageOf } from '../../machine/log/committed-command.ts';
 import type { CommandOutcome } from '../../machine/machine.ts';
 import type { Maker } from '../../storage/storage.ts';
 import type { KeptWrite } from '../../storage/kept-table.ts';

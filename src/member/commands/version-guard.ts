@@ -7,7 +7,7 @@
  */
 import type { Raft } from '../../core/raft.ts';
 import type { Index, Term } from '../../core/types.ts';
-import { versionAfter } from '../../machine/group-version.ts';
+import { versionAfter } from '../../machine/apply/group-version.ts';
 import {
   type DecodedPayload,
   decodeLogCommand,
@@ -15,7 +15,7 @@ import {
   proofBytes,
   signedMarker,
   versionOf,
-} from '../../machine/log-command.ts';
+} from '../../machine/log/log-command.ts';
 import { firstReleaseVersion } from '../../machine/releases/fingerprint.ts';
 
 type Log = Pick<Raft, 'term' | 'appliedIndex' | 'lastIndex' | 'entryAt'>;

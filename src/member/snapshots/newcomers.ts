@@ -12,7 +12,7 @@ import type { NewcomerOffers } from '../../core/newcomer-offers.ts';
 import type { Random } from '../../core/random.ts';
 import type { Index, NodeId, Snapshot } from '../../core/types.ts';
 import { haveSameHost } from '../../ids.ts';
-import { withholdOutcomes } from '../../machine/withheld-outcomes.ts';
+import { withholdOutcomes } from '../../machine/snapshot/withheld-outcomes.ts';
 import type { PeerDeps } from '../peer-reports.ts';
 import { drawSnapshotId, isForNewcomers } from './snapshot-id.ts';
 import { imageOf, type LocalImages, type StateImage } from './state-image.ts';

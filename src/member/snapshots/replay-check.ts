@@ -15,14 +15,14 @@
  */
 import type { Entry, Index, PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
-import { proposalIn } from '../../machine/command-ids.ts';
-import { dueSession } from '../../machine/due-entries.ts';
-import { previousRequired } from '../../machine/group-version.ts';
-import { isCommand } from '../../machine/log-command.ts';
+import { proposalIn } from '../../machine/log/command-ids.ts';
+import { dueSession } from '../../machine/log/due-entries.ts';
+import { previousRequired } from '../../machine/apply/group-version.ts';
+import { isCommand } from '../../machine/log/log-command.ts';
 import { editHint, type MachineDefinition } from '../../machine/machine.ts';
-import { canonical } from '../../machine/plain-data.ts';
+import { canonical } from '../../machine/data/plain-data.ts';
 import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
-import { type DigestWork, StateHasher } from '../../machine/state-digest.ts';
+import { type DigestWork, StateHasher } from '../../machine/snapshot/state-digest.ts';
 import type { DigestSlot, StoredDigest } from '../../storage/storage.ts';
 
 /** The hashing steps per tick. */

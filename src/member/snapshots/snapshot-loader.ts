@@ -4,7 +4,7 @@ import { crc32c } from '../../encoding/crc32c.ts';
 import { RaftError } from '../../errors.ts';
 import type { Restorer } from '../../machine/machine.ts';
 import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
-import { SectionReader, sharedSections } from '../../machine/snapshot-stream.ts';
+import { SectionReader, sharedSections } from '../../machine/snapshot/snapshot-stream.ts';
 import type { SnapshotCopierInit } from './snapshot-copier.ts';
 
 export interface SnapshotLoaderInit extends Pick<SnapshotCopierInit, 'storage' | 'react' | 'damage' | 'chunkBytes'> {

@@ -7,7 +7,7 @@ import { concatenate } from '../../encoding/concatenate.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
 import { RaftError } from '../../errors.ts';
 import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
-import { splitIntoChunks } from '../../machine/snapshot-stream.ts';
+import { splitIntoChunks } from '../../machine/snapshot/snapshot-stream.ts';
 import type { Storage } from '../../storage/storage.ts';
 import { drawSnapshotId } from './snapshot-id.ts';
 import { partBytes } from './snapshot-options.ts';

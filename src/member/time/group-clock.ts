@@ -8,7 +8,7 @@
  * `CommandSigning.admit` can add time that was not measured here.
  */
 import type { Clock } from '../../clock.ts';
-import { type LeaderTimestamp, maxElapsedMs } from '../../machine/log-command.ts';
+import { type LeaderTimestamp, maxElapsedMs } from '../../machine/log/log-command.ts';
 
 export class GroupClock {
   readonly #clock: Pick<Clock, 'now' | 'wallTime'>;

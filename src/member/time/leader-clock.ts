@@ -8,7 +8,7 @@
 import type { Clock } from '../../clock.ts';
 import type { Raft } from '../../core/raft.ts';
 import type { Entry, Index, NodeId } from '../../core/types.ts';
-import { decodeHeader } from '../../machine/log-command.ts';
+import { decodeHeader } from '../../machine/log/log-command.ts';
 import type { PeerReports } from '../peer-reports.ts';
 import { ClockOffset, jitterMs, wrongClockMs } from './clock-offset.ts';
 

@@ -2,7 +2,7 @@
 import type { Clock } from '../../clock.ts';
 import type { Raft } from '../../core/raft.ts';
 import type { Index, NodeId, Term } from '../../core/types.ts';
-import { decodeHeader, type LogCommand, maxElapsedMs, sessionId } from '../../machine/log-command.ts';
+import { decodeHeader, type LogCommand, maxElapsedMs, sessionId } from '../../machine/log/log-command.ts';
 
 /** What a leader would have stamped at one moment. */
 export interface TimeReading {

@@ -6,7 +6,7 @@ import { toBase64Url } from '../../encoding/base64url.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
 import type { GroupReplica } from '../../host/group-replica.ts';
 import { randomBytes } from '../../identity/crypto.ts';
-import { splitIntoChunks } from '../../machine/snapshot-stream.ts';
+import { splitIntoChunks } from '../../machine/snapshot/snapshot-stream.ts';
 import type { OwnerCaller } from '../namespaces/owner-calls.ts';
 
 /** The server stores each chunk with one write, for which the writes of its log wait. */

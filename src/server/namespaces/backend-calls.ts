@@ -3,7 +3,7 @@ import type { Index, NodeId, PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import type { KeyBytes } from '../../identity/host-keys.ts';
 import { type GroupId, hostOf } from '../../ids.ts';
-import { statelessName } from '../../machine/stateless-machine.ts';
+import { statelessName } from '../../machine/define/stateless-machine.ts';
 import { backendOwner, type InviteKeys } from '../hosting/catalog/group-index.ts';
 import type { ServerDeps } from '../hosting/groups/server-deps.ts';
 import { lastIndexOf, readStore } from '../hosting/recovery/store-replay.ts';

@@ -1,5 +1,5 @@
 /** Finds the groups of a directory that were created in development mode. Called by `flotilla/vite`. */
-import { isDevelopmentName } from '../../machine/development-name.ts';
+import { isDevelopmentName } from '../../machine/define/development-name.ts';
 import { LevelDatabase } from '../../storage/key-value/leveldb.ts';
 import type { CatalogEntry } from '../namespaces/namespace-store.ts';
 import { DirectoryStore } from './directory-store.ts';

@@ -1,7 +1,7 @@
 /** Decides which notices about links and owners a user sees, in the sync status and in `personalLinkStatus`. */
 import { RaftError } from '../../errors.ts';
 import type { OwnerFacts, People } from '../../group/personal-links.ts';
-import { differenceOf } from '../../machine/plain-difference.ts';
+import { differenceOf } from '../../machine/data/plain-difference.ts';
 import type { ProposalHandle } from '../../member/commands/proposal.ts';
 import { changedTail } from '../../shared-prefix.ts';
 import { onPending } from '../call-watch.ts';

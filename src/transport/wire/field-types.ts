@@ -26,7 +26,7 @@ import type { Point } from '../../identity/cloned-store.ts';
 import { isSignalingAddress } from '../../identity/invite.ts';
 import { type GroupRoom, readRooms, roomFields } from '../../identity/group-room.ts';
 import { type GroupId, isGroupId } from '../../ids.ts';
-import { maxVersion } from '../../machine/log-command.ts';
+import { maxVersion } from '../../machine/log/log-command.ts';
 import { type LinkedVoter, maxLinkedVoters, type MembershipRequest, type VoterPolicy } from '../messages.ts';
 import type { RoomOffer } from '../transport.ts';
 

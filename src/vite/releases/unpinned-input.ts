@@ -1,6 +1,6 @@
 /** Checks a new release for the uses of clocks, randomness and date packages that a seal does not make safe. */
-import { cachingPackages, cachingRefusal } from '../../machine/caching-packages.ts';
-import type { RunOptions } from '../../machine/seal.ts';
+import { cachingPackages, cachingRefusal } from '../../machine/environment/caching-packages.ts';
+import type { RunOptions } from '../../machine/environment/seal.ts';
 import { Origins, type Use } from './origins.ts';
 import { findPinningGaps, type PinningGap, proposerCode } from './pinning-gaps.ts';
 import { type ReachedCode, reachedCode } from './reached-code.ts';

@@ -2,7 +2,7 @@
 import { readdirSync, symlinkSync } from 'node:fs';
 import { expect, vi } from 'vitest';
 import { at } from '../../../scripts/shared/pages.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { readHistory } from '../../../src/vite/releases/history.ts';
 import { Refusal } from '../../../src/vite/releases/refusal.ts';
 import type { Release } from '../../../src/vite/releases/release.ts';

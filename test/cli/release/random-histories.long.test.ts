@@ -4,7 +4,7 @@
  */
 import { assert, expect, test } from 'vitest';
 import { type Random, seededRandom } from '../../../src/core/random.ts';
-import { defineMachine, type ReducerMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine, type ReducerMachine } from '../../../src/machine/define/reducer.ts';
 import { MemoryHistory } from './histories.ts';
 
 type Amounts = Readonly<Record<'cash' | 'debt', number>>;

@@ -9,9 +9,9 @@ import { forceNewGeneration } from '../../../src/features/recovery/new-generatio
 import type { HostDeps } from '../../../src/host/host.ts';
 import { randomBytes } from '../../../src/identity/crypto.ts';
 import { hostOf } from '../../../src/ids.ts';
-import { encodePayload } from '../../../src/machine/log-command.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { encodePayload } from '../../../src/machine/log/log-command.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import { newMemberId } from '../../../src/storage/new-member.ts';
 import { Browsers } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';

@@ -9,7 +9,7 @@ import { makeIdentity } from '../../../src/identity/host-keys.ts';
 import type { HostId, PersonId } from '../../../src/ids.ts';
 import type { Member } from '../../../src/member/member.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { MemoryDatabase } from '../../../src/storage/memory.ts';
 import type { GroupMessage } from '../../../src/transport/messages.ts';
 import type { Gate, GroupEntry } from '../../../src/transport/transport.ts';

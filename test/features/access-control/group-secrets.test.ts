@@ -10,7 +10,7 @@ import { type GroupId, type HostId, memberId, type PersonId } from '../../../src
 import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import type { ReadOutcome } from '../../../src/member/reads.ts';
 import { tableOf } from '../../../src/features/access-control/member/access-policy.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { openCluster } from '../../../toolkit/testing/index.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 

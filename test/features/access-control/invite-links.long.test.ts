@@ -1,7 +1,7 @@
 /** No getter returns a link that grants more than its name implies. Each link is checked by joining with it. */
 import { describe, expect, test } from 'vitest';
 import { decodeInvite, encodeInvite, inspectInvite } from '../../../src/identity/invite.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { Browsers, stopReasonOf, isRunning, type AuthoredText, type Sayings, sayings } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 

@@ -1,7 +1,7 @@
 /** Creating a personal link searches for a key, which takes long enough for its caller to give up. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { personalLinks } from '../../../src/group/personal-links.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { SplitWorld } from '../recovery/split-world.ts';
 
 const machine = defineMachine({

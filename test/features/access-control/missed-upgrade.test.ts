@@ -1,7 +1,7 @@
 /** Members that are offline while an upgrade enables access control. */
 import { expect, test } from 'vitest';
-import { defineMachine } from '../../../src/machine/reducer.ts';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import { Browsers } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 

@@ -1,6 +1,6 @@
 /** A browser with the original full link that a recovery has dropped before access control was enabled. */
 import { expect, test } from 'vitest';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { Browsers } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 

@@ -6,7 +6,7 @@ import { GroupReplica } from '../../../src/host/group-replica.ts';
 import { randomBytes } from '../../../src/identity/crypto.ts';
 import { hostSigner, makeIdentity } from '../../../src/identity/host-keys.ts';
 import { signGeneration } from '../../../src/identity/recovery-proof.ts';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import type { sayings } from './browsers.ts';
 import { Club, type Device, openClub } from './link-recovery-club.ts';
 import {

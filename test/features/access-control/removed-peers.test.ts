@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Entry, NodeId } from '../../../src/core/types.ts';
 import { encodeOperation, type Operation } from '../../../src/features/access-control/table/operations.ts';
 import { RoleLinkPolicy } from '../../../src/features/access-control/member/role-link-policy.ts';
-import { encodeLogCommand, encodePayload, sessionId } from '../../../src/machine/log-command.ts';
+import { encodeLogCommand, encodePayload, sessionId } from '../../../src/machine/log/log-command.ts';
 import { forRemovedPeer } from '../../../src/features/access-control/member/removed-peers.ts';
 import type { GroupMessage } from '../../../src/transport/messages.ts';
 

@@ -1,7 +1,7 @@
 /** P16, P17: a removed browser receives nothing further, and a voter that loses its rights never strands the group. */
 import { describe, expect, test } from 'vitest';
-import { encodeCommand } from '../../../src/machine/log-command.ts';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { encodeCommand } from '../../../src/machine/log/log-command.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import { openCluster } from '../../../toolkit/testing/index.ts';
 import { Browsers, stopReasonOf, isRunning, type Sayings, sayings } from './browsers.ts';
 

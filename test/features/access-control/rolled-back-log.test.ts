@@ -1,7 +1,7 @@
 /** Signing and authenticating commands in a log that a rollback or a recovery has changed. */
 import { expect, test, vi } from 'vitest';
 import type { NodeId } from '../../../src/core/types.ts';
-import { founding } from '../../../src/machine/access-control-start.ts';
+import { founding } from '../../../src/machine/apply/access-control-start.ts';
 import { authenticateEntry } from '../../../src/features/access-control/member/entry-proofs.ts';
 import { encodeOperation } from '../../../src/features/access-control/table/operations.ts';
 import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
@@ -14,7 +14,7 @@ import {
   proofBytes,
   type SessionId,
   sessionId,
-} from '../../../src/machine/log-command.ts';
+} from '../../../src/machine/log/log-command.ts';
 import type { PolicyContext } from '../../../src/member/member-policy.ts';
 
 const device = 'backend' as HostId;

@@ -5,7 +5,7 @@ import type { RaftError } from '../../../src/errors.ts';
 import { forceNewGeneration } from '../../../src/features/recovery/new-generation.ts';
 import { randomBytes } from '../../../src/identity/crypto.ts';
 import { decodeInvite } from '../../../src/identity/invite.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { Browsers, isRunning, type AuthoredText, type Sayings, stopReasonOf } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 

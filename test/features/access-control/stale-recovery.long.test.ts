@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { RecoveryPolicy } from '../../../src/features/access-control/recovery-policy.ts';
 import type { Host } from '../../../src/host/host.ts';
 import type { GroupId } from '../../../src/ids.ts';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import { MemoryDatabase } from '../../../src/storage/memory.ts';
 import { TestBrowser } from '../../host/browser.ts';
 import { Browsers, isRunning, sayings, type Sayings } from './browsers.ts';

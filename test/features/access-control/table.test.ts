@@ -12,7 +12,7 @@ import {
   type Successors,
 } from '../../../src/features/access-control/table/operations.ts';
 import type { Author } from '../../../src/machine/author.ts';
-import type { Moment } from '../../../src/machine/command-policy.ts';
+import type { Moment } from '../../../src/machine/apply/command-policy.ts';
 import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 
 const dayMs = 24 * 60 * 60 * 1000;

@@ -3,7 +3,7 @@ import type { Entry, NodeId } from '../../../src/core/types.ts';
 import { UnappliedOperations } from '../../../src/features/access-control/member/unapplied-operations.ts';
 import { encodeOperation } from '../../../src/features/access-control/table/operations.ts';
 import type { PersonId } from '../../../src/ids.ts';
-import { encodeLogCommand, encodePayload, sessionId } from '../../../src/machine/log-command.ts';
+import { encodeLogCommand, encodePayload, sessionId } from '../../../src/machine/log/log-command.ts';
 
 const proposer = 'owner.1' as NodeId;
 const header = { elapsedMs: 0, wallTime: 0, versionLimit: 1, proposer, session: sessionId(proposer, 0), known: 0 };

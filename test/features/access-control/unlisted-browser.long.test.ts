@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { RaftError } from '../../../src/errors.ts';
 import { restoreMember } from '../../../src/host/public-api.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { hasKeptChanges, keptTableOf } from '../../../src/storage/kept-table-of.ts';
 import type { MemoryDatabase } from '../../../src/storage/memory.ts';
 import { exportGroup } from '../../../src/storage/write-backup.ts';

@@ -5,7 +5,7 @@
 import { expect, test, vi } from 'vitest';
 import { randomBytes } from '../../../src/identity/crypto.ts';
 import { decodeInvite } from '../../../src/identity/invite.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { forceNewGeneration } from '../../../src/features/recovery/new-generation.ts';
 import { Browsers, stopReasonOf, isRunning, type AuthoredText, type Sayings } from './browsers.ts';
 import { signalingUrl } from '../../host/tabs.ts';

@@ -11,7 +11,7 @@ import { deriveCredentials, fullAccess } from '../../../src/identity/derived-key
 import { hostSigner } from '../../../src/identity/host-keys.ts';
 import type { GroupRoom } from '../../../src/identity/group-room.ts';
 import type { GroupId } from '../../../src/ids.ts';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import { CountingClock } from '../../counting-clock.ts';
 import { Browsers, isRunning } from './browsers.ts';
 

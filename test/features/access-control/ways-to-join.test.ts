@@ -1,7 +1,7 @@
 /** Joining an access-controlled group from several tabs of one browser, through a room, and as a server. */
 import { expect, test } from 'vitest';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import { MemoryDatabase } from '../../../src/storage/memory.ts';
 import { resolveRoom } from '../../../src/features/rooms/resolve-room.ts';
 import { fullAccess } from '../../../src/identity/derived-keys.ts';

@@ -6,7 +6,7 @@
 import { describe, expect, test } from 'vitest';
 import { type Clock, scoped } from '../../../src/clock.ts';
 import type { Host, HostDeps } from '../../../src/host/host.ts';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import { Browsers, stopReasonOf, isRunning, type Sayings } from './browsers.ts';
 
 const minute = 60_000;

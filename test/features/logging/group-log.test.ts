@@ -6,7 +6,7 @@ import { optionalCode } from '../../../src/features/index.ts';
 import { RaftError } from '../../../src/errors.ts';
 import { logEvents, writeEvent } from '../../../src/host/log-events.ts';
 import type { Logger } from '../../../src/index.ts';
-import { defineByteMachine } from '../../../src/machine/define-byte-machine.ts';
+import { defineByteMachine } from '../../../src/machine/define/define-byte-machine.ts';
 import { defaultSnapshotOptions } from '../../../src/member/snapshots/snapshot-options.ts';
 import { MemoryRecords } from '../../../src/storage/memory-records.ts';
 import { TestBrowser } from '../../host/browser.ts';

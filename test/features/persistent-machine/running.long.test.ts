@@ -10,7 +10,7 @@ import {
   type PersistentMachine,
 } from '../../../src/index.ts';
 import { CommandContext } from '../../../src/machine/machine.ts';
-import { SectionReader } from '../../../src/machine/snapshot-stream.ts';
+import { SectionReader } from '../../../src/machine/snapshot/snapshot-stream.ts';
 import { openCluster } from '../../../toolkit/testing/index.ts';
 import { TestBrowser } from '../../host/browser.ts';
 import { signalingUrl, Tabs } from '../../host/tabs.ts';

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { encode } from '../../../src/encoding/msgpack.ts';
 import type { Group } from '../../../src/group/group.ts';
 import { decodeInvite } from '../../../src/identity/invite.ts';
-import { decodePlain, encodeBounded } from '../../../src/machine/plain-data.ts';
+import { decodePlain, encodeBounded } from '../../../src/machine/data/plain-data.ts';
 import { definePresence, type Presence, type PresenceDefinition, type Present } from '../../../src/group/presence.ts';
 import { wireMinor } from '../../../src/transport/wire-minors.ts';
 import { decodeFrame, encodeFrame, wireMajor } from '../../../src/transport/wire/frame-codec.ts';

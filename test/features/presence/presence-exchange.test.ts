@@ -6,7 +6,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { RaftError } from '../../../src/errors.ts';
 import { hostOf, type NodeId } from '../../../src/ids.ts';
-import { encodeBounded } from '../../../src/machine/plain-data.ts';
+import { encodeBounded } from '../../../src/machine/data/plain-data.ts';
 import { disconnectGraceMs, maxPresent } from '../../../src/features/presence/receiver.ts';
 import { PresenceExchange } from '../../../src/features/presence/presence-exchange.ts';
 import { defaultPresenceTiming, type PresenceTiming } from '../../../src/group/presence.ts';

@@ -6,7 +6,7 @@ import { LossReports } from '../../../src/features/recovery/loss-reports.ts';
 import type { FeatureContext } from '../../../src/host/feature-context.ts';
 import type { AdmittedLink } from '../../../src/host/group-links.ts';
 import type { Point } from '../../../src/identity/cloned-store.ts';
-import { anyVersion } from '../../../src/machine/log-command.ts';
+import { anyVersion } from '../../../src/machine/log/log-command.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 
 const at = (mark: number, commit: number): Point => ({ mark, commit });

@@ -1,7 +1,7 @@
 /** Cloned and rolled-back stores: the state that members show, and what happens to their acknowledged commands. */
 import { describe, expect, test } from 'vitest';
 import { cloneRules } from '../../../src/identity/cloned-store.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { list } from '../../host/tabs.ts';
 import { cloneDisk, Laptops } from './copies.ts';
 import { watermarkRules } from '../../../src/features/recovery/clone-detection.ts';

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import type { GroupId } from '../../../src/ids.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import type { GroupRecord } from '../../../src/storage/database.ts';
 import { SplitWorld } from './split-world.ts';
 

@@ -5,7 +5,7 @@ import type { FeatureContext } from '../../../src/host/feature-context.ts';
 import type { AdmittedLink } from '../../../src/host/group-links.ts';
 import type { Generation } from '../../../src/identity/group-generation.ts';
 import { type GroupId, memberId } from '../../../src/ids.ts';
-import { anyVersion } from '../../../src/machine/log-command.ts';
+import { anyVersion } from '../../../src/machine/log/log-command.ts';
 import type { Rival } from '../../../src/identity/rival.ts';
 import { hostId } from '../../host/tabs.ts';
 

@@ -1,6 +1,6 @@
 /** Changing sides is durable, and gives nobody a permission back. `split.long.test.ts` covers the copies. */
 import { expect, test } from 'vitest';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { splitInTwo, SplitWorld, type User } from './split-world.ts';
 
 const machine = defineMachine({

@@ -7,7 +7,7 @@ import { resolveRoom } from '../../../src/features/rooms/resolve-room.ts';
 import { fullAccess } from '../../../src/identity/derived-keys.ts';
 import type { RoomKey } from '../../../src/identity/group-room.ts';
 import type { GroupId } from '../../../src/ids.ts';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import { signalingUrl, list, type List, Tabs } from '../../host/tabs.ts';
 
 const key: RoomKey = { id: 'RRRRRRRRRRRRRRRRRRRRRQ' as GroupId, access: fullAccess(new Uint8Array(32).fill(5)) };

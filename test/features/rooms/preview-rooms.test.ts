@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { enterRoom } from '../../../src/features/rooms/enter-room.ts';
 import { defineMachine } from '../../../src/index.ts';
-import { previewSuffix } from '../../../src/machine/preview-name.ts';
+import { previewSuffix } from '../../../src/machine/define/preview-name.ts';
 import { signalingUrl, Tabs } from '../../host/tabs.ts';
 
 test("a preview that arrives first does not occupy the live site's room", async () => {

@@ -5,7 +5,7 @@ import { ServerHosting } from '../../../src/features/server-client/server-hostin
 import type { HostingStatus } from '../../../src/group/status.ts';
 import type { FeatureContext } from '../../../src/host/feature-context.ts';
 import { memberId } from '../../../src/ids.ts';
-import { anyVersion } from '../../../src/machine/log-command.ts';
+import { anyVersion } from '../../../src/machine/log/log-command.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 import { hostId } from '../../host/tabs.ts';
 

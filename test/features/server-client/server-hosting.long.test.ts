@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { noInviteKey } from '../../../src/features/access-control/keys/invite-key.ts';
 import { makeServerKey, openFromPage } from '../../../src/features/server-client/server-public-key.ts';
 import { decodeInvite, signalingOf } from '../../../src/identity/invite.ts';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import { Browsers, isRunning, sayings } from '../access-control/browsers.ts';
 
 /** Starts an HTTP server that accepts every registration, and collects the registered links. */

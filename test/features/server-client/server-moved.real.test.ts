@@ -4,7 +4,7 @@ import { enterRoom } from '../../../src/features/rooms/enter-room.ts';
 import type { Host } from '../../../src/host/host.ts';
 import { joinByInvite } from '../../../src/host/public-api.ts';
 import { decodeInvite, encodeInvite, signalingOf } from '../../../src/identity/invite.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { joinGroup } from '../../../src/node/index.ts';
 import { type RunningServer, startServer } from '../../../src/cli/standalone-server.ts';
 import { DirectoryStore } from '../../../src/server/stores/directory-store.ts';

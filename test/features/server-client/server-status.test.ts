@@ -6,7 +6,7 @@ import { featuresWith } from '../../../src/features/feature-set.ts';
 import { optionalCode } from '../../../src/features/index.ts';
 import { makeServerKey } from '../../../src/features/server-client/server-public-key.ts';
 import { signalingOf } from '../../../src/identity/invite.ts';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import { TestBrowser } from '../../host/browser.ts';
 import { list, type List, Tabs } from '../../host/tabs.ts';
 import { collectWarnings } from '../../warnings.ts';

@@ -5,7 +5,7 @@ import { CloneDetection } from '../../../src/features/recovery/clone-detection.t
 import { LossReports } from '../../../src/features/recovery/loss-reports.ts';
 import { trackServerWatermark } from '../../../src/features/server-client/server-watermark.ts';
 import type { FeatureContext } from '../../../src/host/feature-context.ts';
-import { anyVersion } from '../../../src/machine/log-command.ts';
+import { anyVersion } from '../../../src/machine/log/log-command.ts';
 import type { PeerLink } from '../../../src/transport/transport.ts';
 import { Tabs } from '../../host/tabs.ts';
 

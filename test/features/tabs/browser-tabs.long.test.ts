@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { forgetUnused } from '../../../src/host/forget-unused.ts';
 import type { Host } from '../../../src/host/host.ts';
 import { decodeInvite } from '../../../src/identity/invite.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { corruptGroupError } from '../../../src/storage/record-storage.ts';
 import type { Storage } from '../../../src/storage/storage.ts';
 import { TestBrowser } from '../../host/browser.ts';

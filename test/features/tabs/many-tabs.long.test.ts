@@ -1,6 +1,6 @@
 /** One browser with many tabs: the secondary tabs continue whether the primary tab closes, crashes or freezes. */
 import { expect, test } from 'vitest';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { openCluster } from '../../../toolkit/testing/index.ts';
 
 const list = defineMachine({

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { seededRandom } from '../../../src/core/random.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { type Fault, openCluster, RaftError, type VirtualCluster } from '../../../toolkit/testing/index.ts';
 
 const list = defineMachine({

@@ -1,7 +1,7 @@
 /** The tabs of a reader's browser. Other browsers disconnect a reader that proposes or requests a snapshot. */
 import { expect, test } from 'vitest';
 import { decodeInvite } from '../../../src/identity/invite.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { TestBrowser } from '../../host/browser.ts';
 import { hostId, list, type List, signalingUrl, Tabs } from '../../host/tabs.ts';
 

@@ -1,6 +1,6 @@
 /** `group.upgrade()` in a secondary tab, which is outside the configuration and gets no reports from the leader. */
 import { expect, test } from 'vitest';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { TestBrowser } from '../../host/browser.ts';
 import { list, type List, signalingUrl, Tabs } from '../../host/tabs.ts';
 

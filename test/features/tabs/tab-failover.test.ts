@@ -1,7 +1,7 @@
 /** When a tab must not take the store lock, give it up, or send another tab's outbox. */
 import { expect, test, vi } from 'vitest';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { outboxStore } from '../../../src/storage/cross-tab-database.ts';
 import { MemoryDatabase } from '../../../src/storage/memory.ts';
 import { TestBrowser } from '../../host/browser.ts';

@@ -4,7 +4,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { isCompressing } from '../../../src/encoding/gzip.ts';
 import type { Group } from '../../../src/group/group.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { decodeFrame, encodeFrame } from '../../../src/transport/wire/frame-codec.ts';
 import { intruder, list, signalingUrl } from '../../host/tabs.ts';
 import { Browsers, sayings } from '../access-control/browsers.ts';

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Group } from '../../../src/group/group.ts';
 import type { TimingOptions } from '../../../src/index.ts';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import { openCluster } from '../../../toolkit/testing/index.ts';
 import { TestBrowser } from '../../host/browser.ts';
 import { list, type List, signalingUrl, Tabs } from '../../host/tabs.ts';

@@ -1,6 +1,6 @@
 /** What a reader without the machine, such as a server, learns about releases from an entry. */
 import { expect, test } from 'vitest';
-import { type DecodedPayload, sessionId } from '../../../src/machine/log-command.ts';
+import { type DecodedPayload, sessionId } from '../../../src/machine/log/log-command.ts';
 import {
   claimOf,
   emptyTag,

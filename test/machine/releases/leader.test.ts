@@ -1,7 +1,7 @@
 /** What a leader lets into the log of a group with releases. */
 import { expect, test } from 'vitest';
-import { founding } from '../../../src/machine/access-control-start.ts';
-import { encodePayload } from '../../../src/machine/log-command.ts';
+import { founding } from '../../../src/machine/apply/access-control-start.ts';
+import { encodePayload } from '../../../src/machine/log/log-command.ts';
 import { World } from '../../member/world.ts';
 import { type ListMachine, plain, release } from './lists.ts';
 

@@ -1,6 +1,6 @@
 /** Releases of a list, whose state shows which release has applied each item, and which migrations have run. */
 import { z } from 'zod';
-import { defineMachine, type MachineOptions, type ReducerMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine, type MachineOptions, type ReducerMachine } from '../../../src/machine/define/reducer.ts';
 
 export type ListMachine = ReducerMachine<string[], string, string>;
 export type ListOptions = Partial<Omit<MachineOptions<string[], string, string>, 'may'>> & { readonly may?: 'editor' };

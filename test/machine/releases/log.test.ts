@@ -6,9 +6,9 @@ import { RaftError } from '../../../src/errors.ts';
 import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import { encodeOperation } from '../../../src/features/access-control/table/operations.ts';
 import type { HostId } from '../../../src/ids.ts';
-import { founding } from '../../../src/machine/access-control-start.ts';
-import { convertPayload } from '../../../src/machine/command-conversion.ts';
-import { duePayload, dueSession, switchPayload, switchSession } from '../../../src/machine/due-entries.ts';
+import { founding } from '../../../src/machine/apply/access-control-start.ts';
+import { convertPayload } from '../../../src/machine/define/command-conversion.ts';
+import { duePayload, dueSession, switchPayload, switchSession } from '../../../src/machine/log/due-entries.ts';
 import {
   decodeCommand,
   encodeCommand,
@@ -16,12 +16,12 @@ import {
   encodeUpgrade,
   maxVersion,
   sessionId,
-} from '../../../src/machine/log-command.ts';
+} from '../../../src/machine/log/log-command.ts';
 import type { ApplyContext, MachineDefinition } from '../../../src/machine/machine.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { markSession } from '../../../src/machine/releases/fingerprint.ts';
 import { ReplicatedMachine } from '../../../src/machine/replicated-machine.ts';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import { checkMachine } from '../../../src/machines/check-machine.ts';
 import { CarriedRights } from '../../../src/server/hosting/recovery/carried-rights.ts';
 import { callEntry, type EntryOptions } from '../log.ts';

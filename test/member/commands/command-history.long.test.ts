@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../src/core/types.ts';
 import { RaftError } from '../../../src/errors.ts';
-import type { AppliedCommand } from '../../../src/machine/committed-command.ts';
+import type { AppliedCommand } from '../../../src/machine/log/committed-command.ts';
 import { CommandHistory } from '../../../src/member/commands/command-history.ts';
 
 const command = (index: number, bytes = 1): AppliedCommand => ({

@@ -1,6 +1,6 @@
 /** When members ask for due entries, in virtual time. */
 import { expect, test } from 'vitest';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import { type TimerCommand, type Timers, timers } from '../../machine/timers.ts';
 import { World } from '../world.ts';
 

@@ -1,10 +1,10 @@
 /** C1 C3: the outcome of commands whose session has expired. */
 import { describe, expect, test } from 'vitest';
 import { RaftError } from '../../../src/errors.ts';
-import type { SessionId } from '../../../src/machine/log-command.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import type { SessionId } from '../../../src/machine/log/log-command.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import type { SessionLookup } from '../../../src/machine/replicated-machine.ts';
-import { defaultSessionLimits } from '../../../src/machine/sessions.ts';
+import { defaultSessionLimits } from '../../../src/machine/apply/sessions.ts';
 import { defaultProposalLimits } from '../../../src/member/member-options.ts';
 import type { ProposalOutcome } from '../../../src/member/commands/proposal.ts';
 import { Proposals } from '../../../src/member/commands/proposals.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Raft } from '../../../src/core/raft.ts';
 import type { NodeId } from '../../../src/core/types.ts';
-import type { SessionId } from '../../../src/machine/log-command.ts';
+import type { SessionId } from '../../../src/machine/log/log-command.ts';
 import { AcceptedSequences } from '../../../src/member/commands/accepted-sequences.ts';
 import { Forwarding } from '../../../src/member/commands/forwarding.ts';
 import { GroupClock } from '../../../src/member/time/group-clock.ts';

@@ -1,6 +1,6 @@
 /** The outcomes that a proposer holds until enough disks have their commands (D15). */
 import { expect, test } from 'vitest';
-import { encodePayload } from '../../../src/machine/log-command.ts';
+import { encodePayload } from '../../../src/machine/log/log-command.ts';
 import { defaultProposalLimits } from '../../../src/member/member-options.ts';
 import type { ProposalOutcome } from '../../../src/member/commands/proposal.ts';
 import { newProposals } from '../../../src/member/commands/proposals.ts';

@@ -4,8 +4,8 @@
  */
 import { expect, test } from 'vitest';
 import type { Index, NodeId } from '../../../src/core/types.ts';
-import { encodeCommand } from '../../../src/machine/log-command.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { encodeCommand } from '../../../src/machine/log/log-command.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../../../src/machine/replicated-machine.ts';
 import { OptimisticState } from '../../../src/member/commands/optimistic-state.ts';
 import type { ProposalHandle } from '../../../src/member/commands/proposal.ts';

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { type Random, seededRandom } from '../../../src/core/random.ts';
 import { RaftError } from '../../../src/errors.ts';
-import type { SessionId } from '../../../src/machine/log-command.ts';
+import type { SessionId } from '../../../src/machine/log/log-command.ts';
 import type { EntryEffect, KnownOutcome, SessionLookup } from '../../../src/machine/replicated-machine.ts';
 import { Outbox } from '../../../src/member/commands/outbox.ts';
 import { defaultProposalLimits } from '../../../src/member/member-options.ts';

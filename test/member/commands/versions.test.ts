@@ -1,9 +1,9 @@
 /** Upgrades to a newer machine version, and members whose code is older. */
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../src/core/types.ts';
-import { encodePayload, sessionId } from '../../../src/machine/log-command.ts';
+import { encodePayload, sessionId } from '../../../src/machine/log/log-command.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import type { ProposalOutcome } from '../../../src/member/commands/proposal.ts';
 import { World } from '../world.ts';
 

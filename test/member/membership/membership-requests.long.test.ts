@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { decodeConfiguration } from '../../../src/core/configuration.ts';
 import { seededRandom } from '../../../src/core/random.ts';
 import type { Configuration, Index, NodeId } from '../../../src/core/types.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { defaultMemberOptions, type MemberOptions } from '../../../src/member/member-options.ts';
 import {
   type CancelMembershipRequest,

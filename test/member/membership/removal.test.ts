@@ -1,7 +1,7 @@
 /** A removed member keeps running while the group may need it, and no longer (M20). */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/core/types.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { World } from '../world.ts';
 
 const counter = defineMachine({

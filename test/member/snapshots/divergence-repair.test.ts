@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../src/core/types.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import type { MemberMessage } from '../../../src/transport/messages.ts';
 import { World } from '../world.ts';
 

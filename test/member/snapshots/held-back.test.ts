@@ -1,6 +1,6 @@
 /** A log-only member retains the log that a change feed needs. */
 import { expect, test, vi } from 'vitest';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import { list } from '../../host/tabs.ts';
 import { World } from '../world.ts';
 

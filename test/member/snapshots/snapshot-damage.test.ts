@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { NodeId, Snapshot } from '../../../src/core/types.ts';
 import { RaftError, type RaftErrorCode } from '../../../src/errors.ts';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import { list } from '../../host/tabs.ts';
 import { World } from '../world.ts';
 

@@ -3,9 +3,9 @@ import { describe, expect, test, vi } from 'vitest';
 import { checkState } from '../../../src/core/initial-state.ts';
 import { seededRandom } from '../../../src/core/random.ts';
 import { RaftError } from '../../../src/errors.ts';
-import { defineByteMachine } from '../../../src/machine/define-byte-machine.ts';
+import { defineByteMachine } from '../../../src/machine/define/define-byte-machine.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { World } from '../world.ts';
 
 interface Command {

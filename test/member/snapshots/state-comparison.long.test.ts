@@ -1,10 +1,10 @@
 /** Members that run other code than their group, with the same version of the machine (C7). */
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../src/core/types.ts';
-import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
-import { defineByteMachine } from '../../../src/machine/define-byte-machine.ts';
+import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
+import { defineByteMachine } from '../../../src/machine/define/define-byte-machine.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import type { MemberOptions } from '../../../src/member/member-options.ts';
 import { World } from '../world.ts';
 

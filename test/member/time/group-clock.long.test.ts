@@ -1,9 +1,9 @@
 /** Group time, which machines see: the sum of the durations that leaders measured, independent of wall clocks. */
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { maxElapsedMs } from '../../../src/machine/log-command.ts';
+import { maxElapsedMs } from '../../../src/machine/log/log-command.ts';
 import { lock, lockOf } from '../../../src/machines/lock.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { GroupClock } from '../../../src/member/time/group-clock.ts';
 import { World } from '../world.ts';
 

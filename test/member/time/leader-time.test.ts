@@ -1,7 +1,7 @@
 /** The interval that a leader stamps, given a log with entries that it has not applied. */
 import { expect, test } from 'vitest';
 import type { Entry, NodeId } from '../../../src/core/types.ts';
-import { encodeLogCommands, sessionId } from '../../../src/machine/log-command.ts';
+import { encodeLogCommands, sessionId } from '../../../src/machine/log/log-command.ts';
 import { LeaderTime } from '../../../src/member/time/leader-time.ts';
 
 /** The leader of term 3, whose snapshot ends with command 5 of term 1, at group time 1000. */

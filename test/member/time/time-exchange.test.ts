@@ -1,7 +1,7 @@
 /** C18: which measurements of the time since the last command a member sends, and which it continues. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { NodeId } from '../../../src/core/types.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import type { MeasuredTime } from '../../../src/transport/messages.ts';
 import { World } from '../world.ts';
 

@@ -1,5 +1,5 @@
 /** The ids by which reports name writes. */
-import type { SessionId } from '../../../src/machine/log-command.ts';
+import type { SessionId } from '../../../src/machine/log/log-command.ts';
 
 /** Identifies the log entry of a write to a server, which cannot decode commands. */
 export interface EntryId {

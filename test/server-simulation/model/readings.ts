@@ -1,6 +1,6 @@
 /** What the simulated rules read from their environment, and the check that a seal has fixed it (C33). */
 import type { ApplyContext } from '../../../src/machine/machine.ts';
-import type { GroupRegion } from '../../../src/machine/seal.ts';
+import type { GroupRegion } from '../../../src/machine/environment/seal.ts';
 import type { Dice } from '../../../toolkit/world/dice.ts';
 import type { Report } from '../report.ts';
 

@@ -7,7 +7,7 @@ export const dueMutants: readonly ServerMutant[] = [
     bug: 'a due entry applies the next scheduled command before its time',
     breaks: ['durability'],
     focus: 'second copy',
-    edits: [{ file: 'src/machine/schedule.ts', right: ' || time < next.at', wrong: '' }],
+    edits: [{ file: 'src/machine/apply/schedule.ts', right: ' || time < next.at', wrong: '' }],
   },
   {
     name: 'due-command-repeated',
@@ -16,7 +16,7 @@ export const dueMutants: readonly ServerMutant[] = [
     focus: 'second copy',
     edits: [
       {
-        file: 'src/machine/schedule.ts',
+        file: 'src/machine/apply/schedule.ts',
         right: 'return next.command;',
         wrong: 'this.#next = next; return next.command;',
       },

@@ -32,7 +32,7 @@ export const serverMutants: readonly ServerMutant[] = [
     focus: 'builds',
     edits: [
       {
-        file: 'src/machine/command-conversion.ts',
+        file: 'src/machine/define/command-conversion.ts',
         right: 'machine.conversion?.(payload.version, running) ?? null',
         wrong: 'machine.conversion?.(payload.version, running) ?? ((body) => body)',
       },
@@ -228,7 +228,9 @@ hosted.leadSoon();`,
     bug: 'a `migrate` that throws freezes `state`, and reads return it',
     breaks: ['durability'],
     focus: 'builds',
-    edits: [{ file: 'src/machine/reducer-machine.ts', right: 'return this.#view.error;', wrong: 'return null;' }],
+    edits: [
+      { file: 'src/machine/define/reducer-machine.ts', right: 'return this.#view.error;', wrong: 'return null;' },
+    ],
   },
   {
     name: 'diverged-never-heals',

@@ -5,7 +5,7 @@ import type { AutopilotOption } from '../../../src/host/opening-options.ts';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
 import type { GroupId, NodeId } from '../../../src/ids.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { Dice } from '../../../toolkit/world/dice.ts';
 import { Scheduler } from '../../../toolkit/world/scheduler.ts';
 import { EarlyCommitMix } from '../early-commit-mix.ts';

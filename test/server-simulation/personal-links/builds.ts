@@ -1,7 +1,7 @@
 /** The application of the plan `personal-links`, built with today's library and with the previous release. */
 import { joinByInvite } from '../../../src/host/public-api.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { currentLibrary, type Library } from '../browser.ts';
 import { checkReading, type Reading, takeReading } from '../model/readings.ts';
 import type { Report } from '../report.ts';

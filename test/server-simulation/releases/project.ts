@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import { crc32c } from '../../../src/encoding/crc32c.ts';
 import type { ApplyContext } from '../../../src/machine/machine.ts';
-import { defineMachine, type MachineOptions, type ReducerMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine, type MachineOptions, type ReducerMachine } from '../../../src/machine/define/reducer.ts';
 import { firstReleaseVersion } from '../../../src/machine/releases/fingerprint.ts';
 import type { Dice } from '../../../toolkit/world/dice.ts';
 import type { Report } from '../report.ts';

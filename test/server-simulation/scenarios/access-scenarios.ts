@@ -3,7 +3,7 @@ import type { Cause } from '../../../src/group/cause.ts';
 import type { Group } from '../../../src/group/group.ts';
 import type { Host } from '../../../src/host/host.ts';
 import { signalingOf } from '../../../src/identity/invite.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import type { Browser } from '../browser.ts';
 import { inTab, type Route } from './network-scenarios.ts';
 import type { Scenario } from './scenarios.ts';

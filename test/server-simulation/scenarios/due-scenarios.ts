@@ -2,7 +2,7 @@
  * Scripted runs in which commands fall due in a namespace that nobody visits, while the server fails at random moments.
  */
 import { signalingIn } from '../../../src/host/public-api.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { untilSilent } from '../cluster/scenarios.ts';
 import { dayMs, hourMs } from '../plan.ts';
 import { type Scenario, waitFor } from './scenarios.ts';

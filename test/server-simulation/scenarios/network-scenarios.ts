@@ -1,7 +1,7 @@
 /** Scripted runs in which a browser changes its network or reports false events. */
 import type { Group } from '../../../src/group/group.ts';
 import { decodeInvite, signalingOf } from '../../../src/identity/invite.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { systemClock } from '../../../src/system-clock.ts';
 import { limitEvents, type NetworkEvent } from '../../../src/transport/network-events.ts';
 import type { Browser } from '../browser.ts';

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { RaftErrorCode } from '../../../src/errors.ts';
 import { signalingOf } from '../../../src/identity/invite.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import type { Browser } from '../browser.ts';
 import { inTab } from './network-scenarios.ts';
 import { type Scenario, waitFor } from './scenarios.ts';

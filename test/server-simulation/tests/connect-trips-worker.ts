@@ -6,7 +6,7 @@ import { parentPort } from 'node:worker_threads';
 import type { Host, HostDeps } from '../../../src/host/host.ts';
 import { joinByInvite } from '../../../src/host/public-api.ts';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import type { Connector } from '../../../src/transport/transport.ts';
 import { Dice } from '../../../toolkit/world/dice.ts';
 import { Scheduler, type SimProcess } from '../../../toolkit/world/scheduler.ts';

@@ -10,7 +10,7 @@ import { Host, type HostDeps } from '../../../src/host/host.ts';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
 import type { GroupId } from '../../../src/ids.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import type { GroupRecord } from '../../../src/storage/database.ts';
 import type { SomeGroup } from '../../../src/sync/context.ts';
 import { textsOf } from '../../../src/sync/english-texts.ts';

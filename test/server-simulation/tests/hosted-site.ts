@@ -5,7 +5,7 @@ import type { SnapshotPolicy } from '../../../src/host/snapshots-option.ts';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
 import { decodeInvite, signalingOf } from '../../../src/identity/invite.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import type { ServerDeps } from '../../../src/server/hosting/groups/server-deps.ts';
 import type { ServerSettings } from '../../../src/server/hosting/catalog/server-settings.ts';
 import { Dice } from '../../../toolkit/world/dice.ts';

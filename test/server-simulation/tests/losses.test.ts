@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { sessionId } from '../../../src/machine/log-command.ts';
+import { sessionId } from '../../../src/machine/log/log-command.ts';
 import { Losses, type Resumption } from '../model/losses.ts';
 import { Report } from '../report.ts';
 

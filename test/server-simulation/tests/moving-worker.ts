@@ -5,7 +5,7 @@ import { openByAccount } from '../../../src/features/server-client/account-room.
 import type { Group } from '../../../src/group/group.ts';
 import { joinByInvite, type ServerOption, type UseHost } from '../../../src/host/public-api.ts';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { Dice } from '../../../toolkit/world/dice.ts';
 import { Scheduler } from '../../../toolkit/world/scheduler.ts';
 import { removeServer } from '../../features/server-client/moving-guide.ts';

@@ -1,7 +1,7 @@
 /** The worker thread of `paced-join.long.test.ts`. A page that paces its connections joins a class, and reloads. */
 import { parentPort } from 'node:worker_threads';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import type { Connect } from '../../../src/transport/network/connection.ts';
 import { ConnectionPacer } from '../../../src/transport/webrtc/connection-pacer.ts';
 import { Dice } from '../../../toolkit/world/dice.ts';

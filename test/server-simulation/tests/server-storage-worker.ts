@@ -5,7 +5,7 @@ import type { Group } from '../../../src/group/group.ts';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
 import { signalingOf } from '../../../src/identity/invite.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import type { ServerDeps } from '../../../src/server/hosting/groups/server-deps.ts';
 import { Browser } from '../browser.ts';
 import { dayMs, noSizeLimit, type ServerPlan } from '../plan.ts';

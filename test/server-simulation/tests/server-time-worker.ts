@@ -5,7 +5,7 @@ import type { Group } from '../../../src/group/group.ts';
 import { joinByInvite } from '../../../src/host/public-api.ts';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
 import type { ApplyContext } from '../../../src/machine/machine.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { Browser } from '../browser.ts';
 import { dayMs, hourMs, noSizeLimit, type ServerPlan } from '../plan.ts';
 import { Report } from '../report.ts';

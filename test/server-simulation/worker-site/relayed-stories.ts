@@ -2,7 +2,7 @@
 import type { GroupStatus } from '../../../src/group/status.ts';
 import type { Versions } from '../../../src/group/versions.ts';
 import type { OpeningOptions } from '../../../src/host/opening-options.ts';
-import { defineMachine, type ReducerMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine, type ReducerMachine } from '../../../src/machine/define/reducer.ts';
 import { hostingWorker } from '../../../src/server/edge/index.ts';
 import type { Scheduler } from '../../../toolkit/world/scheduler.ts';
 import { Tab } from '../tests/simulated-tab.ts';

@@ -4,7 +4,7 @@ import type { Group } from '../../../src/group/group.ts';
 import type { Host } from '../../../src/host/host.ts';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
 import { signalingOf } from '../../../src/identity/invite.ts';
-import { defineMachine, type ReducerMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine, type ReducerMachine } from '../../../src/machine/define/reducer.ts';
 import { Dice } from '../../../toolkit/world/dice.ts';
 import type { Scheduler } from '../../../toolkit/world/scheduler.ts';
 import { Browser } from '../browser.ts';

@@ -1,5 +1,5 @@
 /** Days of a site on a Worker. Each story returns what it has observed, and a test judges that. */
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { type HostingWorkerOptions, hostingWorker } from '../../../src/server/edge/index.ts';
 import { signalingWorker } from '../../../src/server/edge/signaling/index.ts';
 import type { Scheduler } from '../../../toolkit/world/scheduler.ts';

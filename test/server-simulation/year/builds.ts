@@ -1,6 +1,6 @@
 /** The application of the simulated year. It is deployed every week, and its machine occasionally changes. */
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 
 export interface Notes {
   readonly commands: readonly string[];

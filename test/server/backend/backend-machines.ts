@@ -1,5 +1,5 @@
 /** Versions of the machine `list`, for the tests of a backend. */
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import type { list } from '../../host/tabs.ts';
 
 const definition = {

@@ -1,6 +1,6 @@
 /** `users.erase` on a backend, in virtual time. `erasure.real.test.ts` searches real stores for traces. */
 import { expect, onTestFinished, test } from 'vitest';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { openCluster } from '../../../toolkit/testing/index.ts';
 
 const machine = defineMachine({

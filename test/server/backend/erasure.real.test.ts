@@ -2,7 +2,7 @@
 import { ClassicLevel } from 'classic-level';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { hasPostgres, TemporaryPostgres } from '../../../scripts/shared/postgres.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { postgres } from '../../../src/server/index.ts';
 import { released } from '../../released/released-code.ts';
 import { type SignedNote, signedNotesBy } from '../../released/server-groups.ts';

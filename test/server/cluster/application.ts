@@ -1,6 +1,6 @@
 /** The application of the cluster tests: it signs users in by token, and mirrors a namespace's commands into SQL. */
 import type pg from 'pg';
-import { defineMachine, type ReducerMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine, type ReducerMachine } from '../../../src/machine/define/reducer.ts';
 import type { FlotillaServer } from '../../../src/server/index.ts';
 
 export const name = 'board';

@@ -9,7 +9,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { WebSocket as NodeSocket } from 'ws';
 import { hasPostgres } from '../../../scripts/shared/postgres.ts';
 import { signalingOf } from '../../../src/identity/invite.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { openRoom } from '../../../src/node/index.ts';
 import { backupFolderOf } from '../../../src/server/namespaces/backup-layout.ts';
 import { postgres, type ServerOptions } from '../../../src/server/index.ts';

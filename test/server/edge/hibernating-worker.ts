@@ -1,6 +1,6 @@
 /** A Worker that hibernates after half a second, and logs the life of its objects. */
 import { type EdgeObject, type EdgeServer, edgeServer } from '../../../src/server/edge/index.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 
 const machine = defineMachine({
   name: 'list',

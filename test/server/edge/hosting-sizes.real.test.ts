@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Group } from '../../../src/group/group.ts';
 import { decodeInvite, signalingOf } from '../../../src/identity/invite.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { startWorker, workerEntry } from './hosting.ts';
 import { list } from './machines.ts';
 import { asOperator, listedBy, withOperator } from './operator.ts';

@@ -1,5 +1,5 @@
 /** The machines that the test Worker and its pages share. */
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
 
 export const listBy = (define: typeof defineMachine): MachineDefinition<readonly string[], string, number> =>

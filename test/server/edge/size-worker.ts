@@ -2,7 +2,7 @@
  * A Worker with a small size limit. `/write` replaces a large text, and returns how many entries it has replayed.
  * `/log-bytes` returns the size of the logs in the namespace `board`.
  */
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { edgeServer, type EdgeServer } from '../../../src/server/edge/index.ts';
 import type { ObjectNamespace } from '../../../src/server/edge/workers-runtime.ts';
 import { readLogBytes, withExposedStorage } from './exposed-storage.ts';

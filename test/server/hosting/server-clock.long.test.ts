@@ -1,6 +1,6 @@
 /** A server keeps its groups at shutdown, and those that follow its clock also above the size limit. */
 import { expect, onTestFinished, test } from 'vitest';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { openCluster, type VirtualServerOptions } from '../../../toolkit/testing/index.ts';
 import { fullTier } from '../../cases.ts';
 

@@ -2,7 +2,7 @@
 import { expect, onTestFinished } from 'vitest';
 import type { Group } from '../../../src/group/group.ts';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { openRoom } from '../../../src/node/index.ts';
 import type { ServerOptions } from '../../../src/server/index.ts';
 import { MemoryDatabase } from '../../../src/storage/memory.ts';

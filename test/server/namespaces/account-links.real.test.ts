@@ -1,6 +1,6 @@
 /** The binding of a server's links to the result of `authorize`, and the end of a user's connections. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import * as node from '../../../src/node/index.ts';
 import type { Account, ServerOptions } from '../../../src/server/index.ts';
 import { NodeServer } from '../../../src/server/node/node-server.ts';

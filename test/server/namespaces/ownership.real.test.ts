@@ -3,7 +3,7 @@ import { copyFileSync, cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { hasPostgres, TemporaryPostgres } from '../../../scripts/shared/postgres.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { type FlotillaServer, postgres, type ServerOptions } from '../../../src/server/index.ts';
 import { list } from '../../host/tabs.ts';
 import { extract } from '../../released/archives.ts';

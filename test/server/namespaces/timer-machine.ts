@@ -1,5 +1,5 @@
 /** A machine with one scheduled command. Propose a delay to set it. */
-import { defineMachine, type ReducerMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine, type ReducerMachine } from '../../../src/machine/define/reducer.ts';
 
 interface Timer {
   readonly at: number | null;

@@ -1,7 +1,7 @@
 /** The state machine of the random tests. It accepts a text twice, so that a duplicate shows. */
 import type { Group } from '../../../src/group/group.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 
 export interface ListState {
   readonly isOpen: boolean;

@@ -1,7 +1,7 @@
 /** The commands that the inspector lists, in real groups. */
 import { expect, onTestFinished, test } from 'vitest';
-import { defineByteMachine } from '../../../src/machine/define-byte-machine.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineByteMachine } from '../../../src/machine/define/define-byte-machine.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { CommandRecorder } from '../../../toolkit/devtools/command-recorder.ts';
 import type { AnyGroup } from '../../../toolkit/devtools/earlier-commands.ts';
 import { TestBrowser } from '../../host/browser.ts';

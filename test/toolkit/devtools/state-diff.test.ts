@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Table } from '../../../src/encoding/immutable-sorted-map.ts';
-import { differenceOf } from '../../../src/machine/plain-difference.ts';
+import { differenceOf } from '../../../src/machine/data/plain-difference.ts';
 import { diffStates } from '../../../toolkit/devtools/state-diff.ts';
 import { partsOf, textOf } from '../../../toolkit/devtools/value-text.ts';
 

@@ -4,7 +4,7 @@
  * 2,000,000 events.
  */
 import { seededRandom } from '../../../src/core/random.ts';
-import { defaultSessionLimits } from '../../../src/machine/sessions.ts';
+import { defaultSessionLimits } from '../../../src/machine/apply/sessions.ts';
 import { drawPresence, type Habits } from '../../../toolkit/simulation/user-habits.ts';
 import { drawPlan, type Plan } from '../../../toolkit/simulation/plan.ts';
 

@@ -4,7 +4,7 @@
  * @module-tag full
  */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Schedule } from '../../../src/machine/schedule.ts';
+import { Schedule } from '../../../src/machine/apply/schedule.ts';
 import { DueRequests } from '../../../src/member/commands/due-requests.ts';
 import { drawPlan } from '../../../toolkit/simulation/plan.ts';
 import { simulate } from '../../../toolkit/simulation/simulate.ts';

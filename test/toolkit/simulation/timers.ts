@@ -3,7 +3,7 @@
  * timer fires exactly once, never early, and before the run ends (C10).
  */
 import type { ApplyContext } from '../../../src/machine/machine.ts';
-import { type Applied, defineMachine, type MachineOptions } from '../../../src/machine/reducer.ts';
+import { type Applied, defineMachine, type MachineOptions } from '../../../src/machine/define/reducer.ts';
 import { type KeyValueOutput, keyValueModel } from '../../../toolkit/linearizability/key-value-model.ts';
 import type { RegisterCommand, Registers } from '../../../toolkit/simulation/clients/register-machine.ts';
 import { RegisterScript } from '../../../toolkit/simulation/clients/register-script.ts';

@@ -1,6 +1,6 @@
 /** Tests `openCluster` with access control: each member is a separate user, whose role a test can change. */
 import { expect, test } from 'vitest';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import type { PersonId } from '../../../src/ids.ts';
 import { openCluster, type VirtualCluster } from '../../../toolkit/testing/index.ts';
 

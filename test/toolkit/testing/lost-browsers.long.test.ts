@@ -1,7 +1,7 @@
 /** Members of a virtual cluster that lose their browsers and follow links, with and without a hosting server. */
 import { describe, expect, test, vi } from 'vitest';
 import { personalLinks } from '../../../src/group/personal-links.ts';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { openCluster } from '../../../toolkit/testing/index.ts';
 
 const machine = defineMachine({

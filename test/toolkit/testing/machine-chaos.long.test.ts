@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest';
 import { poker, cards, type Command as PokerCommand } from '../../../examples/planning-poker/poker.ts';
 import { standardRules } from '../../../src/core/safety-rules.ts';
 import { defineByteMachine, defineMachine, developmentMode, Table } from '../../../src/index.ts';
-import { Sessions } from '../../../src/machine/sessions.ts';
+import { Sessions } from '../../../src/machine/apply/sessions.ts';
 import { CommandHistory } from '../../../src/member/commands/command-history.ts';
 import { Reads } from '../../../src/member/reads.ts';
 import { checkMachineHistory, type CommandSource, openCluster, runChaos } from '../../../toolkit/testing/index.ts';

@@ -1,6 +1,6 @@
 /** Each step that shrinks a counterexample. `invariant.test.ts` covers the report. */
 import { expect, test } from 'vitest';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { asReducer } from '../../../toolkit/testing/machine-chaos/replay.ts';
 import { type AnyLogged, shrink } from '../../../toolkit/testing/machine-chaos/shrink.ts';
 

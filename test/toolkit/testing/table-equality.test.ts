@@ -97,7 +97,7 @@ test('Node compares the tables of a minified copy, except in its `apply` and `ma
 /** Loads another copy of the tables and reducers, with renamed classes as in the single-file build. */
 async function minifiedCopy(): Promise<{ Table: typeof Table; defineMachine: typeof defineMachine }> {
   const contents = `export { Table } from './src/encoding/immutable-sorted-map.ts';
-    export { defineMachine } from './src/machine/reducer.ts';`;
+    export { defineMachine } from './src/machine/define/reducer.ts';`;
   const { outputFiles } = await build({
     stdin: { contents, resolveDir: process.cwd() },
     bundle: true,

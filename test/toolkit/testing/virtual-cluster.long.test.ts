@@ -1,6 +1,6 @@
 /** Tests the in-memory cluster in virtual time: calls, faults, and what a member retains across restarts. */
 import { describe, expect, test } from 'vitest';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { openCluster, type VirtualCluster } from '../../../toolkit/testing/index.ts';
 
 const shoppingList = defineMachine({

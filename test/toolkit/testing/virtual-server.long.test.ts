@@ -4,7 +4,7 @@
  * @module-tag full
  */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { openCluster, type VirtualBackend, type VirtualServerOptions } from '../../../toolkit/testing/index.ts';
 import { collectWarnings } from '../../warnings.ts';
 

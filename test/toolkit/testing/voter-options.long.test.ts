@@ -1,6 +1,6 @@
 /** Tests the options `voterPolicy` and `phones` of the in-memory cluster. */
 import { expect, test } from 'vitest';
-import { defineMachine } from '../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { openCluster, type VirtualCluster } from '../../../toolkit/testing/index.ts';
 import { someOf } from '../../cases.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { hostRegion } from '../../../src/machine/host-region.ts';
+import { hostRegion } from '../../../src/machine/environment/host-region.ts';
 import { eventRecord } from '../../../toolkit/trace/records.ts';
 import { list, signalingUrl, Tabs } from '../../host/tabs.ts';
 

@@ -7,7 +7,7 @@ import { encode } from '../../../src/encoding/msgpack.ts';
 import { fullAccess } from '../../../src/identity/derived-keys.ts';
 import type { InviteKey } from '../../../src/identity/stored-keys.ts';
 import type { GroupId } from '../../../src/ids.ts';
-import type { SessionId } from '../../../src/machine/log-command.ts';
+import type { SessionId } from '../../../src/machine/log/log-command.ts';
 import { requestErrors } from '../../../src/member/membership/membership-outcomes.ts';
 import type { GroupMessage, MembershipRequestRefusal } from '../../../src/transport/messages.ts';
 import {

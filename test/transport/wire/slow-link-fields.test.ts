@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/core/types.ts';
 import type { GroupId } from '../../../src/ids.ts';
-import type { SessionId } from '../../../src/machine/log-command.ts';
+import type { SessionId } from '../../../src/machine/log/log-command.ts';
 import type { GroupMessage } from '../../../src/transport/messages.ts';
 import { decodeFrame, encodeFrame } from '../../../src/transport/wire/frame-codec.ts';
 

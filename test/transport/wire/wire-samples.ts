@@ -3,7 +3,7 @@ import type { InstallSnapshot } from '../../../src/core/types.ts';
 import type { AccessSecret } from '../../../src/identity/derived-keys.ts';
 import type { GroupSecret, InviteKey } from '../../../src/identity/stored-keys.ts';
 import type { GroupId, HostId, NodeId } from '../../../src/ids.ts';
-import type { SessionId } from '../../../src/machine/log-command.ts';
+import type { SessionId } from '../../../src/machine/log/log-command.ts';
 import type { GroupMessage } from '../../../src/transport/messages.ts';
 import type { LinkMessage } from '../../../src/transport/wire/link-messages.ts';
 

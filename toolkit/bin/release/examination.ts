@@ -1,5 +1,5 @@
 /** Decides whether the groups of each parent can move to a candidate, and asks for a migration where they cannot. */
-import { sealedOptions } from '../../../src/machine/seal.ts';
+import { sealedOptions } from '../../../src/machine/environment/seal.ts';
 import { Refusal, releaseCommand, shown } from '../../../src/vite/releases/refusal.ts';
 import type { Release } from '../../../src/vite/releases/release.ts';
 import { checkUnpinnedInput } from '../../../src/vite/releases/unpinned-input.ts';

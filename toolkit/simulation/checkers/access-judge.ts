@@ -8,7 +8,7 @@ import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
 import type { Operation, SecretName } from '../../../src/features/access-control/table/operations.ts';
 import type { Author, Role } from '../../../src/machine/author.ts';
 import type { Invite } from '../../../src/group/users.ts';
-import type { Moment } from '../../../src/machine/command-policy.ts';
+import type { Moment } from '../../../src/machine/apply/command-policy.ts';
 import type { UserRecord } from '../../../src/features/access-control/table/records.ts';
 import type { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 

@@ -5,12 +5,12 @@
  */
 import type { Index } from '../../../src/core/types.ts';
 import type { HostId } from '../../../src/ids.ts';
-import { isDuePayload } from '../../../src/machine/due-entries.ts';
-import { decodeHeader, decodeLogCommand, openedAt, proofBytes } from '../../../src/machine/log-command.ts';
+import { isDuePayload } from '../../../src/machine/log/due-entries.ts';
+import { decodeHeader, decodeLogCommand, openedAt, proofBytes } from '../../../src/machine/log/log-command.ts';
 import type { ApplyContext } from '../../../src/machine/machine.ts';
 import { commandStatement, deviceOf, type Operation } from '../../../src/features/access-control/table/operations.ts';
 import type { Author } from '../../../src/machine/author.ts';
-import type { Moment } from '../../../src/machine/command-policy.ts';
+import type { Moment } from '../../../src/machine/apply/command-policy.ts';
 import { type AccessRules, type Right, standardAccessRules } from '../../../src/features/access-control/table/rules.ts';
 import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import { simGroup, simKeys } from '../../world/sim-access-control.ts';

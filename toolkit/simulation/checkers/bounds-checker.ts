@@ -6,7 +6,7 @@
 import type { RaftOptions } from '../../../src/core/options.ts';
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import { type AppendEntries, entryBytes, type Index, type NodeId } from '../../../src/core/types.ts';
-import { defaultSessionLimits, type SessionLimits } from '../../../src/machine/sessions.ts';
+import { defaultSessionLimits, type SessionLimits } from '../../../src/machine/apply/sessions.ts';
 import type { ProposalLimits } from '../../../src/member/member-options.ts';
 import type { SnapshotOptions } from '../../../src/member/snapshots/snapshot-options.ts';
 import type { MemberRun } from '../cluster/member-run.ts';

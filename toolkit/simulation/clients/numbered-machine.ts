@@ -3,9 +3,9 @@
  * reducer runs as in a sealed group, although the simulated members append no seal.
  */
 import type { Due, MachineDefinition, MachineInstance, Restorer } from '../../../src/machine/machine.ts';
-import { withSeal } from '../../../src/machine/rules-scope.ts';
-import type { Seal } from '../../../src/machine/seal.ts';
-import { testSeal } from '../../../src/machine/test-seal.ts';
+import { withSeal } from '../../../src/machine/environment/rules-scope.ts';
+import type { Seal } from '../../../src/machine/environment/seal.ts';
+import { testSeal } from '../../../src/machine/environment/test-seal.ts';
 
 export interface Numbered<Command> {
   /** The command's unique number, an integer in [0, 2^32). Every scheduled command has 0. */

@@ -4,7 +4,7 @@
  */
 import type { NodeId, Term } from '../../../src/core/types.ts';
 import { RaftError } from '../../../src/errors.ts';
-import { encodeCommand, encodeLogCommand, sessionId } from '../../../src/machine/log-command.ts';
+import { encodeCommand, encodeLogCommand, sessionId } from '../../../src/machine/log/log-command.ts';
 import type { Member } from '../../../src/member/member.ts';
 import type { KeyValueOutput } from '../../linearizability/key-value-model.ts';
 import type { SimProcess } from '../cluster/process.ts';

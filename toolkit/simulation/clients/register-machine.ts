@@ -3,7 +3,7 @@
  * of all commands so far, so that comparing two states takes no time.
  */
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
-import { type Applied, defineMachine } from '../../../src/machine/reducer.ts';
+import { type Applied, defineMachine } from '../../../src/machine/define/reducer.ts';
 import {
   keyValueModel,
   type KeyValueInput,

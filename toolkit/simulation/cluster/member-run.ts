@@ -1,7 +1,7 @@
 /** One instance of a member, from its start until it crashes, with the state that the checkers keep about it. */
 import type { Raft } from '../../../src/core/raft.ts';
 import type { Index, NodeId, Snapshot, Term } from '../../../src/core/types.ts';
-import type { Sessions } from '../../../src/machine/sessions.ts';
+import type { Sessions } from '../../../src/machine/apply/sessions.ts';
 import type { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import { BytesByIndex } from './bytes-by-index.ts';
 

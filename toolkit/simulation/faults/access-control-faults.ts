@@ -7,7 +7,7 @@
 import { toBase64Url } from '../../../src/encoding/base64url.ts';
 import { RaftError } from '../../../src/errors.ts';
 import { type HostId, hostOf, type InviteId, type PersonId } from '../../../src/ids.ts';
-import { decodeHeader, openedAt, type SessionId, signedMarker } from '../../../src/machine/log-command.ts';
+import { decodeHeader, openedAt, type SessionId, signedMarker } from '../../../src/machine/log/log-command.ts';
 import type { Invite, InviteTerms } from '../../../src/group/users.ts';
 import {
   commandStatement,

@@ -7,7 +7,7 @@ import type { MembershipOptions, MembershipResult } from '../../../src/core/memb
 import type { ProposeResult } from '../../../src/core/commitment.ts';
 import type { RaftOptions } from '../../../src/core/options.ts';
 import type { AppendEntries, Configuration, Index, LogStart, Message, NodeId, Term } from '../../../src/core/types.ts';
-import { decodeLogCommand, encodeLogCommand } from '../../../src/machine/log-command.ts';
+import { decodeLogCommand, encodeLogCommand } from '../../../src/machine/log/log-command.ts';
 import { type Mutant, mutantsOf } from './mutant.ts';
 
 /** Creates wrong rules from the right ones. */

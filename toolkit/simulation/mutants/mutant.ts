@@ -1,7 +1,7 @@
 /** Defines a mutant: a known bug, and the change to the core, incoming messages or storage that reintroduces it. */
 import type { Raft, RaftInit } from '../../../src/core/raft.ts';
 import type { Rules } from '../../../src/core/safety-rules.ts';
-import type { SessionLimits, Sessions } from '../../../src/machine/sessions.ts';
+import type { SessionLimits, Sessions } from '../../../src/machine/apply/sessions.ts';
 import type { AccessRules } from '../../../src/features/access-control/table/rules.ts';
 import type { DecideVoters } from '../../../src/member/membership/voter-policy.ts';
 import type { MemberMessage } from '../../../src/transport/messages.ts';

@@ -1,7 +1,7 @@
 /** Mutants of the session table. Only runs in which sessions expire can catch them. */
 import { ByteReader } from '../../../src/encoding/byte-fields.ts';
-import type { SessionId } from '../../../src/machine/log-command.ts';
-import { type SequenceCheck, Sessions } from '../../../src/machine/sessions.ts';
+import type { SessionId } from '../../../src/machine/log/log-command.ts';
+import { type SequenceCheck, Sessions } from '../../../src/machine/apply/sessions.ts';
 import type { Mutant } from './mutant.ts';
 
 /** Bug: the first command of an expired session is applied again when it is retried. */

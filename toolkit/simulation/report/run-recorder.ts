@@ -4,7 +4,7 @@
  */
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import type { Entry } from '../../../src/core/types.ts';
-import { decodeCommand, decodeLogCommand } from '../../../src/machine/log-command.ts';
+import { decodeCommand, decodeLogCommand } from '../../../src/machine/log/log-command.ts';
 import { diskLost } from '../../trace/picture.ts';
 import {
   type Condition,

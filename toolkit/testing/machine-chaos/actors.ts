@@ -1,7 +1,7 @@
 /** The simulated users of a chaos test: runs the `act` option on every member, and judges how each action ends. */
 import { type Random, seededRandom } from '../../../src/core/random.ts';
 import { RaftError } from '../../../src/errors.ts';
-import { reasonOf } from '../../../src/machine/committed-command.ts';
+import { reasonOf } from '../../../src/machine/log/committed-command.ts';
 import type { Cluster, ClusterMember } from '../cluster.ts';
 import type { Pace } from '../cluster-clients.ts';
 import type { Interruptions } from '../interruptions.ts';

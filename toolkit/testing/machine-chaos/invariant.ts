@@ -1,9 +1,9 @@
 /** Checks the `invariant` option of `runChaos`. It finds the reducer's own bugs, which the model shares. */
-import { reasonOf } from '../../../src/machine/committed-command.ts';
+import { reasonOf } from '../../../src/machine/log/committed-command.ts';
 import { seededRandom } from '../../../src/core/random.ts';
 import { randomSeedAt } from '../../../src/machine/machine.ts';
-import { withSeal } from '../../../src/machine/rules-scope.ts';
-import type { Seal } from '../../../src/machine/seal.ts';
+import { withSeal } from '../../../src/machine/environment/rules-scope.ts';
+import type { Seal } from '../../../src/machine/environment/seal.ts';
 import { isPromise } from '../../../src/realms.ts';
 import { shortText } from '../../linearizability/explanation.ts';
 import { haveSameContent, listDifferences } from '../difference.ts';

@@ -2,8 +2,8 @@
 import type { Index } from '../../../src/core/types.ts';
 import type { RaftError } from '../../../src/errors.ts';
 import type { Group } from '../../../src/group/group.ts';
-import { proposalIn } from '../../../src/machine/command-ids.ts';
-import { sealAt } from '../../../src/machine/seal.ts';
+import { proposalIn } from '../../../src/machine/log/command-ids.ts';
+import { sealAt } from '../../../src/machine/environment/seal.ts';
 import type { LoggedCommand } from './machine-history.ts';
 
 /** What a member has applied since some index. */

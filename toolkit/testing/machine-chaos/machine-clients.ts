@@ -3,7 +3,7 @@ import { type Random, seededRandom } from '../../../src/core/random.ts';
 import type { Index } from '../../../src/core/types.ts';
 import { RaftError } from '../../../src/errors.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
-import { differenceOf } from '../../../src/machine/plain-difference.ts';
+import { differenceOf } from '../../../src/machine/data/plain-difference.ts';
 import type { Cluster, ClusterMember } from '../cluster.ts';
 import type { Pace } from '../cluster-clients.ts';
 import type { LogRecorder } from './log-recorder.ts';

@@ -1,9 +1,9 @@
 /** What `runChaos` records about an application's machine, and `checkMachineHistory` verifies. */
 import type { Index } from '../../../src/core/types.ts';
 import type { RaftErrorCode } from '../../../src/errors.ts';
-import type { CommittedCommand } from '../../../src/machine/committed-command.ts';
+import type { CommittedCommand } from '../../../src/machine/log/committed-command.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
-import type { Seal } from '../../../src/machine/seal.ts';
+import type { Seal } from '../../../src/machine/environment/seal.ts';
 
 /** How a recorded call ended. */
 export type CallOutcome<Value> =

@@ -6,7 +6,7 @@
  * possible only makes more calls eligible. Calls that fit the same entry are interchangeable, so the one that ended
  * first takes it, and one with an unknown outcome, which holds back no other call, comes last.
  */
-import { differenceOf } from '../../../src/machine/plain-difference.ts';
+import { differenceOf } from '../../../src/machine/data/plain-difference.ts';
 import type { CallOutcome, LoggedCommand, MachineCall } from './machine-history.ts';
 import type { Expected, Step } from './replay.ts';
 

@@ -5,7 +5,7 @@
 import { invalid } from '../../../src/arguments.ts';
 import type { Index } from '../../../src/core/types.ts';
 import { standardAccessRules } from '../../../src/features/access-control/table/rules.ts';
-import { readRejection, reasonOf, storedReason } from '../../../src/machine/committed-command.ts';
+import { readRejection, reasonOf, storedReason } from '../../../src/machine/log/committed-command.ts';
 import {
   type ApplyContext,
   checkPermission,
@@ -14,12 +14,12 @@ import {
   type MachineDefinition,
   type May,
 } from '../../../src/machine/machine.ts';
-import { decodeAt, withPins } from '../../../src/machine/pinning.ts';
-import { canonical, canonicalInput } from '../../../src/machine/plain-data.ts';
-import { differenceOf } from '../../../src/machine/plain-difference.ts';
-import type { ReducerMachine } from '../../../src/machine/reducer.ts';
+import { decodeAt, withPins } from '../../../src/machine/environment/pinning.ts';
+import { canonical, canonicalInput } from '../../../src/machine/data/plain-data.ts';
+import { differenceOf } from '../../../src/machine/data/plain-difference.ts';
+import type { ReducerMachine } from '../../../src/machine/define/reducer.ts';
 import type { ReleaseMachine } from '../../../src/machine/releases/release-machine.ts';
-import { withSeal } from '../../../src/machine/rules-scope.ts';
+import { withSeal } from '../../../src/machine/environment/rules-scope.ts';
 import { withShiftedDate } from '../../../src/nondeterminism.ts';
 import type { LoggedCommand, MachineHistory } from './machine-history.ts';
 

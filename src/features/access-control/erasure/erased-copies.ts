@@ -2,9 +2,9 @@
 import { RaftError } from '../../../errors.ts';
 import { type Generation, relationOf } from '../../../identity/group-generation.ts';
 import type { GroupId } from '../../../ids.ts';
-import { maxVersion } from '../../../machine/log-command.ts';
-import { readSnapshotHeader } from '../../../machine/snapshot-header.ts';
-import { SectionReader } from '../../../machine/snapshot-stream.ts';
+import { maxVersion } from '../../../machine/log/log-command.ts';
+import { readSnapshotHeader } from '../../../machine/snapshot/snapshot-header.ts';
+import { SectionReader } from '../../../machine/snapshot/snapshot-stream.ts';
 import type { CommittedState } from '../../../storage/cross-tab-database.ts';
 import { type Database, type GroupRecord, storeOf } from '../../../storage/database.ts';
 import type { Stamp } from '../../../storage/erasure-mark.ts';

@@ -4,7 +4,7 @@
  * which the leader writes. The switch therefore consists of two entries that the leader appends together: an upgrade to
  * the highest version, which current code ignores, and the enabling operation.
  */
-import { erasureSessionMark, haltSessionMark } from '../../../machine/compatibility.ts';
+import { erasureSessionMark, haltSessionMark } from '../../../machine/log/compatibility.ts';
 import {
   type DecodedPayload,
   encodeLogCommand,
@@ -12,7 +12,7 @@ import {
   maxVersion,
   type SessionId,
   signedMarker,
-} from '../../../machine/log-command.ts';
+} from '../../../machine/log/log-command.ts';
 import type { PolicyContext } from '../../../member/member-policy.ts';
 import { commandStatement, encodeOperation } from '../table/operations.ts';
 import type { AccessPolicyInit } from './signed-commands.ts';

@@ -8,7 +8,7 @@ import { membersOf, votersOf } from '../../../core/configuration.ts';
 import type { Raft } from '../../../core/raft.ts';
 import type { NodeId } from '../../../core/types.ts';
 import { type HostId, hostOf } from '../../../ids.ts';
-import { decodePayload, encodePayload, proofBytes, signedMarker, versionOf } from '../../../machine/log-command.ts';
+import { decodePayload, encodePayload, proofBytes, signedMarker, versionOf } from '../../../machine/log/log-command.ts';
 import { decodeOperation, encodeOperation, type Operation } from '../table/operations.ts';
 import type { AccessTable } from '../table/access-table.ts';
 import type { PeerReports } from '../../../member/peer-reports.ts';

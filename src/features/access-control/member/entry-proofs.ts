@@ -6,9 +6,9 @@
 import type { Entry, Index } from '../../../core/types.ts';
 import { fromBase64Url, toBase64Url } from '../../../encoding/base64url.ts';
 import type { HostId } from '../../../ids.ts';
-import { founding } from '../../../machine/access-control-start.ts';
-import { type DecodedHeader, decodeHeader, decodePayload, proofBytes } from '../../../machine/log-command.ts';
-import type { Proof } from '../../../machine/command-policy.ts';
+import { founding } from '../../../machine/apply/access-control-start.ts';
+import { type DecodedHeader, decodeHeader, decodePayload, proofBytes } from '../../../machine/log/log-command.ts';
+import type { Proof } from '../../../machine/apply/command-policy.ts';
 import { commandStatement, decodeOperation, deviceOf, joinStatement, type Operation } from '../table/operations.ts';
 import { carriesRights, isMerge, rightsEntryOffset } from '../../../identity/rights-recovery.ts';
 import type { AccessTable } from '../table/access-table.ts';

@@ -6,7 +6,7 @@ import { isVoter, membersOf } from '../../../core/configuration.ts';
 import type { Index, NodeId } from '../../../core/types.ts';
 import type { AccessKind } from '../../../identity/derived-keys.ts';
 import { haveSameHost, type HostId, hostOf } from '../../../ids.ts';
-import { proposalIn } from '../../../machine/command-ids.ts';
+import { proposalIn } from '../../../machine/log/command-ids.ts';
 import type { LinkPolicy, ReaderVerdict } from '../../../member/link-policy.ts';
 import type { PolicyContext } from '../../../member/member-policy.ts';
 import type { GroupMessage, Propose } from '../../../transport/messages.ts';

@@ -1,8 +1,8 @@
 /** Derives from an access-control table at which log entry it was enabled, for `member/snapshots/origin-check.ts`. */
 import type { Entry, Index, NodeId } from '../../../core/types.ts';
 import { hostOf } from '../../../ids.ts';
-import { founding } from '../../../machine/access-control-start.ts';
-import { decodePayload } from '../../../machine/log-command.ts';
+import { founding } from '../../../machine/apply/access-control-start.ts';
+import { decodePayload } from '../../../machine/log/log-command.ts';
 import type { OriginPolicy, PolicyContext, SkippedCommand } from '../../../member/member-policy.ts';
 import type { Origin } from '../../../transport/messages.ts';
 import { headOf } from './entry-proofs.ts';

@@ -1,7 +1,7 @@
 /** Finds the access-control operations in a leader's log that it has not applied yet. Reads each entry once. */
 import type { Raft } from '../../../core/raft.ts';
 import type { Index, Term } from '../../../core/types.ts';
-import { proposalIn } from '../../../machine/command-ids.ts';
+import { proposalIn } from '../../../machine/log/command-ids.ts';
 import { operationIn } from './command-gate.ts';
 
 export type LeaderLog = Pick<Raft, 'term' | 'appliedIndex' | 'lastIndex' | 'entryAt'>;

@@ -14,7 +14,7 @@ import { type HostSigner, hostSigner } from '../../../identity/host-keys.ts';
 import { signGeneration } from '../../../identity/recovery-proof.ts';
 import { type InviteKey, noKeys } from '../../../identity/stored-keys.ts';
 import type { PersonId } from '../../../ids.ts';
-import { encodeLogCommand, encodePayload, sessionId, signedMarker } from '../../../machine/log-command.ts';
+import { encodeLogCommand, encodePayload, sessionId, signedMarker } from '../../../machine/log/log-command.ts';
 import type { CommittedState } from '../../../storage/cross-tab-database.ts';
 import { newMemberId } from '../../../storage/new-member.ts';
 import { withAllCommitted } from '../../../storage/restore-backup.ts';

@@ -7,8 +7,8 @@ import type { Index } from '../../../core/types.ts';
 import { encode } from '../../../encoding/msgpack.ts';
 import type { HostId, InviteId, PersonId } from '../../../ids.ts';
 import type { Invite, RestrictionKind } from '../../../group/users.ts';
-import type { Proof, Moment, CommandHead, CommandPolicy, Validity } from '../../../machine/command-policy.ts';
-import { erasureSessionMark, haltSessionMark } from '../../../machine/compatibility.ts';
+import type { Proof, Moment, CommandHead, CommandPolicy, Validity } from '../../../machine/apply/command-policy.ts';
+import { erasureSessionMark, haltSessionMark } from '../../../machine/log/compatibility.ts';
 import {
   checkFounder,
   checkSignIn,

@@ -1,6 +1,6 @@
 /** The changes of the accounts of a backend's group. `AccessTable` checks the author's permission first. */
 import type { HostId, InviteId, PersonId } from '../../../ids.ts';
-import type { Moment } from '../../../machine/command-policy.ts';
+import type { Moment } from '../../../machine/apply/command-policy.ts';
 import { revokeInvites } from './invite-operations.ts';
 import { NotAllowed, type Operation, tableLimits, type SignIn, type Successors } from './operations.ts';
 import type { Author, Role } from '../../../machine/author.ts';

@@ -1,7 +1,7 @@
 /** Erases a user from the access-control table (P40). `AccessTable` checks the author's permission first. */
 import type { InviteId, PersonId } from '../../../ids.ts';
 import type { Author } from '../../../machine/author.ts';
-import type { Moment } from '../../../machine/command-policy.ts';
+import type { Moment } from '../../../machine/apply/command-policy.ts';
 import { isAccountId, removeAccount } from './account-operations.ts';
 import type { Operation } from './operations.ts';
 import { protectBackend, removeUser } from './user-operations.ts';

@@ -1,7 +1,7 @@
 /** The changes of invites. `AccessTable` checks the author's permission first. */
 import type { InviteId } from '../../../ids.ts';
 import type { InviteTerms, Invite } from '../../../group/users.ts';
-import type { Moment } from '../../../machine/command-policy.ts';
+import type { Moment } from '../../../machine/apply/command-policy.ts';
 import { NotAllowed, tableLimits, type Successors } from './operations.ts';
 import type { Author, Role } from '../../../machine/author.ts';
 import type { AccessRecords } from './records.ts';

@@ -2,7 +2,7 @@
 import type { RestrictionKind } from '../../../group/users.ts';
 import { hasLinkMark } from '../../../ids.ts';
 import type { Author } from '../../../machine/author.ts';
-import type { Moment } from '../../../machine/command-policy.ts';
+import type { Moment } from '../../../machine/apply/command-policy.ts';
 import { type Operation, tableLimits } from './operations.ts';
 import type { AccessRecords } from './records.ts';
 import { ranksBelow } from './rules.ts';

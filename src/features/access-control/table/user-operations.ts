@@ -1,7 +1,7 @@
 /** The changes of users and their devices. `AccessTable` checks the author's permission first. */
 import type { Index } from '../../../core/types.ts';
 import type { HostId, InviteId, PersonId } from '../../../ids.ts';
-import type { Moment } from '../../../machine/command-policy.ts';
+import type { Moment } from '../../../machine/apply/command-policy.ts';
 import { checkInvite, revokeInvites } from './invite-operations.ts';
 import { NotAllowed, type Operation, tableLimits, type Successors } from './operations.ts';
 import type { Author, Role } from '../../../machine/author.ts';

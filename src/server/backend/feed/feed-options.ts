@@ -10,7 +10,7 @@ import {
 } from '../../../arguments.ts';
 import type { Index } from '../../../core/types.ts';
 import { type GroupId, validateGroupId } from '../../../ids.ts';
-import type { CommittedCommand } from '../../../machine/committed-command.ts';
+import type { CommittedCommand } from '../../../machine/log/committed-command.ts';
 import { type MachineDefinition, validateMachine } from '../../../machine/machine.ts';
 import { validateName } from '../../namespaces/namespaces.ts';
 import { isCursor } from './feed-cursor.ts';

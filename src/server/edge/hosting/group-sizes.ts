@@ -1,6 +1,6 @@
 /** Answers `GET /signaling/groups?sizes`: the size of each group, for the operator. */
 import type { GroupId } from '../../../ids.ts';
-import { exemptBytes } from '../../../machine/snapshot-size.ts';
+import { exemptBytes } from '../../../machine/snapshot/snapshot-size.ts';
 import type { IndexEntry } from '../../hosting/catalog/group-index.ts';
 import { messageOf } from '../../hosting/catalog/server-settings.ts';
 import type { ServerDeps } from '../../hosting/groups/server-deps.ts';

@@ -6,7 +6,7 @@ import type { Entry, Snapshot } from '../../../core/types.ts';
 import { RaftError } from '../../../errors.ts';
 import type { Generation } from '../../../identity/group-generation.ts';
 import type { GroupId } from '../../../ids.ts';
-import type { Proof } from '../../../machine/command-policy.ts';
+import type { Proof } from '../../../machine/apply/command-policy.ts';
 import type { HostedGroup } from '../groups/hosted-group.ts';
 import type { ServerDeps } from '../groups/server-deps.ts';
 import { proofsOf } from '../recovery/store-replay.ts';

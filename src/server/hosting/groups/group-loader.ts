@@ -3,7 +3,7 @@ import { defaultRaftOptions } from '../../../core/options.ts';
 import { RaftError } from '../../../errors.ts';
 import { PresenceRelay } from '../../../features/presence/presence-relay.ts';
 import type { DecodedInvite } from '../../../identity/invite.ts';
-import { statelessMachine } from '../../../machine/stateless-machine.ts';
+import { statelessMachine } from '../../../machine/define/stateless-machine.ts';
 import { defaultMemberOptions } from '../../../member/member-options.ts';
 import { defaultSnapshotOptions } from '../../../member/snapshots/snapshot-options.ts';
 import { type LogOnlyGroup, withoutHistory } from './leadership.ts';

@@ -3,7 +3,7 @@ import { RaftError } from '../../../errors.ts';
 import type { Group } from '../../../group/group.ts';
 import type { GroupStatus } from '../../../group/status.ts';
 import type { OpeningOptions } from '../../../host/opening-options.ts';
-import { isLogOnly } from '../../../machine/log-command.ts';
+import { isLogOnly } from '../../../machine/log/log-command.ts';
 import type { PeerStatus } from '../../../member/peer-reports.ts';
 
 export type LogOnlyGroup = Group<null, never, null>;

@@ -3,7 +3,7 @@
  * too high, so the budget is spent on estimates. `npm run bench -- hosting hosting-crowd` measures what they allow.
  */
 import type { GroupId } from '../../../ids.ts';
-import { outcomeOverhead } from '../../../machine/sessions.ts';
+import { outcomeOverhead } from '../../../machine/apply/sessions.ts';
 import { SerialQueue } from '../../../queue.ts';
 import type { GroupSlot } from './group-slot.ts';
 import type { HostedGroup } from './hosted-group.ts';

@@ -1,6 +1,6 @@
 /** Measures the sessions in the snapshots of one loaded group, which `SizeLimit` does not count (K13). */
 import type { Snapshot } from '../../../core/types.ts';
-import { exemptBytes, measureSessions, SessionMeter } from '../../../machine/snapshot-size.ts';
+import { exemptBytes, measureSessions, SessionMeter } from '../../../machine/snapshot/snapshot-size.ts';
 import { resultOf, type SnapshotPart, type Storage } from '../../../storage/storage.ts';
 
 type Store = Pick<Storage, 'retention' | 'readSnapshot'>;

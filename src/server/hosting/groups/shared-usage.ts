@@ -1,6 +1,6 @@
 /** Measures the other groups of a namespace, if all share one size limit (`sharesSizeLimit`). */
 import type { GroupId } from '../../../ids.ts';
-import { exemptBytes } from '../../../machine/snapshot-size.ts';
+import { exemptBytes } from '../../../machine/snapshot/snapshot-size.ts';
 import type { GroupSlot } from './group-slot.ts';
 import type { HostingDeps } from './hosting-context.ts';
 import { nearShare } from './limit-warnings.ts';

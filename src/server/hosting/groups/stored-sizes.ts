@@ -1,7 +1,7 @@
 /** Measures groups in the database, whether they are loaded or not: for the operator, and for a shared size limit. */
 import { entryBytes } from '../../../core/types.ts';
 import type { GroupId } from '../../../ids.ts';
-import { measureSessions } from '../../../machine/snapshot-size.ts';
+import { measureSessions } from '../../../machine/snapshot/snapshot-size.ts';
 import { storeOf } from '../../../storage/database.ts';
 import { StoredState } from '../../../storage/stored-state.ts';
 import type { IndexEntry, StoredSize } from '../catalog/group-index.ts';

@@ -16,7 +16,7 @@ import { deleteStored } from '../../../host/delete-stored.ts';
 import { type Generation, relationOf } from '../../../identity/group-generation.ts';
 import { noKeys } from '../../../identity/stored-keys.ts';
 import type { GroupId } from '../../../ids.ts';
-import { statelessMachine } from '../../../machine/stateless-machine.ts';
+import { statelessMachine } from '../../../machine/define/stateless-machine.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 import { type Backup, replaceMember } from '../../../features/recovery/new-generation.ts';
 import { newMemberId, storeNewMember } from '../../../storage/new-member.ts';

@@ -6,8 +6,8 @@
 import type { Index, NodeId } from '../../../core/types.ts';
 import { RaftError } from '../../../errors.ts';
 import type { HostId, PersonId } from '../../../ids.ts';
-import { restoreSession } from '../../../machine/group-seal.ts';
-import { type DecodedPayload, encodeLogCommand, encodePayload, sessionId } from '../../../machine/log-command.ts';
+import { restoreSession } from '../../../machine/apply/group-seal.ts';
+import { type DecodedPayload, encodeLogCommand, encodePayload, sessionId } from '../../../machine/log/log-command.ts';
 import { AccessTable } from '../../../features/access-control/table/access-table.ts';
 import { maxFrameBytes } from '../../../transport/link.ts';
 import type { Author } from '../../../machine/author.ts';

@@ -2,7 +2,7 @@
 import type { Entry, Index } from '../../../core/types.ts';
 import { concatenate } from '../../../encoding/concatenate.ts';
 import { crc32c } from '../../../encoding/crc32c.ts';
-import { exemptBytes, SessionMeter } from '../../../machine/snapshot-size.ts';
+import { exemptBytes, SessionMeter } from '../../../machine/snapshot/snapshot-size.ts';
 import { type CommittedState, logUpTo } from '../../../storage/cross-tab-database.ts';
 import type { LogPart, LogRequest } from '../../../transport/messages.ts';
 import { commonIndex, decodeEntries, endOf, type LogOutline, outlineOf } from '../../../features/recovery/log-parts.ts';

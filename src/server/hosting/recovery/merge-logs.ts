@@ -4,17 +4,17 @@
  */
 import type { NodeId } from '../../../core/types.ts';
 import { deviceOf } from '../../../features/access-control/table/operations.ts';
-import { isReservedVersion } from '../../../machine/compatibility.ts';
-import { switchedVersion } from '../../../machine/due-entries.ts';
+import { isReservedVersion } from '../../../machine/log/compatibility.ts';
+import { switchedVersion } from '../../../machine/log/due-entries.ts';
 import {
   encodeLogCommand,
   encodeUpgrade,
   maxElapsedMs,
   maxVersion,
   type SessionId,
-} from '../../../machine/log-command.ts';
+} from '../../../machine/log/log-command.ts';
 import { type Fingerprint, releaseAfter, writtenFor } from '../../../machine/releases/fingerprint.ts';
-import { isFence, isSealSession } from '../../../machine/seal-entries.ts';
+import { isFence, isSealSession } from '../../../machine/log/seal-entries.ts';
 import { placeholder } from '../../../member/commands/command-versions.ts';
 import { CarriedRights } from './carried-rights.ts';
 import type { Replayed, ReplayedProposal } from './store-replay.ts';

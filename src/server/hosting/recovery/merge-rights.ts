@@ -10,8 +10,8 @@ import {
 import { ranksBelow } from '../../../features/access-control/table/rules.ts';
 import { commonIndex, outlineOf } from '../../../features/recovery/log-parts.ts';
 import type { Author } from '../../../machine/author.ts';
-import type { Moment } from '../../../machine/command-policy.ts';
-import type { SessionId } from '../../../machine/log-command.ts';
+import type { Moment } from '../../../machine/apply/command-policy.ts';
+import type { SessionId } from '../../../machine/log/log-command.ts';
 import { CarriedRights } from './carried-rights.ts';
 import { isAhead, type RightsCheckpoint } from '../catalog/checkpoint.ts';
 import type { Replayed } from './store-replay.ts';

@@ -2,7 +2,7 @@
 import type { Index } from '../../../core/types.ts';
 import { commonIndex, outlineOf } from '../../../features/recovery/log-parts.ts';
 import { type HostId, hostOf } from '../../../ids.ts';
-import type { SessionId } from '../../../machine/log-command.ts';
+import type { SessionId } from '../../../machine/log/log-command.ts';
 import type { Merge } from './merge-logs.ts';
 import type { Replayed, ReplayedProposal } from './store-replay.ts';
 

@@ -5,7 +5,7 @@
 import type { FeatureContext } from '../../../host/feature-context.ts';
 import type { GroupFeature } from '../../../host/feature.ts';
 import type { GroupId } from '../../../ids.ts';
-import { type History, missingIds } from '../../../machine/command-ids.ts';
+import { type History, missingIds } from '../../../machine/log/command-ids.ts';
 import type { Member } from '../../../member/member.ts';
 import type { ServerSettings } from '../catalog/server-settings.ts';
 import { logLostCommands } from './lost-commands.ts';

@@ -5,7 +5,7 @@ import type { Host } from '../../../../src/host/host.ts';
 import { joinByInvite } from '../../../../src/host/public-api.ts';
 import { makeIdentity } from '../../../../src/identity/host-keys.ts';
 import { signalingOf } from '../../../../src/identity/invite.ts';
-import { defineMachine } from '../../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../../src/machine/define/reducer.ts';
 import { PlainSignaling } from '../../plain-signaling.ts';
 import { dayMs, noSizeLimit, type ServerPlan } from '../../plan.ts';
 import { Report } from '../../report.ts';

@@ -6,7 +6,7 @@ import { joinByInvite } from '../../../../src/host/public-api.ts';
 import { makeIdentity } from '../../../../src/identity/host-keys.ts';
 import { signalingOf } from '../../../../src/identity/invite.ts';
 import type { MachineDefinition } from '../../../../src/machine/machine.ts';
-import { defineMachine } from '../../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../../src/machine/define/reducer.ts';
 import type { Backend } from '../../../../src/server/backend/backend.ts';
 import type { MemoryDatabase } from '../../../../src/storage/memory.ts';
 import { Dice } from '../../../../toolkit/world/dice.ts';

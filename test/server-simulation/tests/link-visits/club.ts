@@ -5,7 +5,7 @@ import { type NewPersonalLink, personalLinks } from '../../../../src/group/perso
 import { type InviteOptions, joinByInvite, signalingIn } from '../../../../src/host/public-api.ts';
 import { makeIdentity } from '../../../../src/identity/host-keys.ts';
 import type { HostId } from '../../../../src/ids.ts';
-import { defineMachine } from '../../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../../src/machine/define/reducer.ts';
 import { Dice } from '../../../../toolkit/world/dice.ts';
 import type { Scheduler } from '../../../../toolkit/world/scheduler.ts';
 import { KeptDatabase } from '../../../sync/kept-database.ts';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { decodeInvite } from '../../../../src/identity/invite.ts';
 import type { GroupId } from '../../../../src/ids.ts';
-import { defineMachine } from '../../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../../src/machine/define/reducer.ts';
 import { NodeServer } from '../../../../src/server/node/node-server.ts';
 import { temporaryFolder } from '../../hosting/fixture.ts';
 import { visitor } from '../../../cli/server-process.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { defineMachine } from '../../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../../src/machine/define/reducer.ts';
 import { count, counter, name, openPage, Table } from './feed-fixture.ts';
 import { mount, polling } from '../../mounted.ts';
 

@@ -4,7 +4,7 @@ import type { Group } from '../../../../src/group/group.ts';
 import type { Host } from '../../../../src/host/host.ts';
 import { signalingOf } from '../../../../src/identity/invite.ts';
 import type { MachineDefinition } from '../../../../src/machine/machine.ts';
-import { defineMachine, type ReducerMachine } from '../../../../src/machine/reducer.ts';
+import { defineMachine, type ReducerMachine } from '../../../../src/machine/define/reducer.ts';
 import type { ChangesOptions, CursorStep, Resync } from '../../../../src/server/index.ts';
 import { visitor } from '../../../cli/server-process.ts';
 import { type Mounted, polling } from '../../mounted.ts';

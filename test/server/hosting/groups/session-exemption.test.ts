@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Snapshot } from '../../../../src/core/types.ts';
 import { concatenate } from '../../../../src/encoding/concatenate.ts';
 import { RaftError } from '../../../../src/errors.ts';
-import { splitIntoChunks } from '../../../../src/machine/snapshot-stream.ts';
+import { splitIntoChunks } from '../../../../src/machine/snapshot/snapshot-stream.ts';
 import { SessionExemption } from '../../../../src/server/hosting/groups/session-exemption.ts';
 
 type Store = Parameters<SessionExemption['measure']>[0];

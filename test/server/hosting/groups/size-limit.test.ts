@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { entryBytes } from '../../../../src/core/types.ts';
 import { concatenate } from '../../../../src/encoding/concatenate.ts';
-import { splitIntoChunks } from '../../../../src/machine/snapshot-stream.ts';
+import { splitIntoChunks } from '../../../../src/machine/snapshot/snapshot-stream.ts';
 import type { EntryChange } from '../../../../src/server/hosting/catalog/group-index.ts';
 import { noUsage } from '../../../../src/server/hosting/groups/size-limit.ts';
 import type { MemberMessage } from '../../../../src/transport/messages.ts';

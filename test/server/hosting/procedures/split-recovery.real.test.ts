@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { forceNewGeneration } from '../../../../src/features/recovery/new-generation.ts';
 import { randomBytes } from '../../../../src/identity/crypto.ts';
 import { makeIdentity } from '../../../../src/identity/host-keys.ts';
-import { defineMachine } from '../../../../src/machine/reducer.ts';
+import { defineMachine } from '../../../../src/machine/define/reducer.ts';
 import { MemoryDatabase } from '../../../../src/storage/memory.ts';
 import { visitor } from '../../../cli/server-process.ts';
 import { mount, polling } from '../../mounted.ts';

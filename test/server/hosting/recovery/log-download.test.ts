@@ -1,7 +1,7 @@
 /** The size limit of a log that a recovery downloads from a browser. */
 import { expect, test } from 'vitest';
 import type { Snapshot } from '../../../../src/core/types.ts';
-import { splitIntoChunks } from '../../../../src/machine/snapshot-stream.ts';
+import { splitIntoChunks } from '../../../../src/machine/snapshot/snapshot-stream.ts';
 import { LogDownload } from '../../../../src/server/hosting/recovery/log-download.ts';
 import type { LogPart } from '../../../../src/transport/messages.ts';
 

@@ -8,7 +8,7 @@ import { decodeOutline, encodeEntries, encodeOutline, outlineOf } from '../../..
 import type { Backup } from '../../../../src/features/recovery/new-generation.ts';
 import { makeIdentity } from '../../../../src/identity/host-keys.ts';
 import type { GroupId } from '../../../../src/ids.ts';
-import { missingIds } from '../../../../src/machine/command-ids.ts';
+import { missingIds } from '../../../../src/machine/log/command-ids.ts';
 import {
   encodeCommand,
   encodeLogCommand,
@@ -16,9 +16,9 @@ import {
   encodeUpgrade,
   type SessionId,
   sessionId,
-} from '../../../../src/machine/log-command.ts';
+} from '../../../../src/machine/log/log-command.ts';
 import { markSession } from '../../../../src/machine/releases/fingerprint.ts';
-import { splitIntoChunks } from '../../../../src/machine/snapshot-stream.ts';
+import { splitIntoChunks } from '../../../../src/machine/snapshot/snapshot-stream.ts';
 import { findBranches, isDecodable } from '../../../../src/server/hosting/recovery/branches.ts';
 import { encodeMerge, planMerge } from '../../../../src/server/hosting/recovery/merge-logs.ts';
 import { findReruns } from '../../../../src/server/hosting/recovery/rerun-commands.ts';
@@ -27,7 +27,7 @@ import { RaftError } from '../../../../src/errors.ts';
 import { Browsers } from '../../../features/access-control/browsers.ts';
 import { copyLogOf } from '../../../../src/features/recovery/running-log.ts';
 import { payloadKindOf, replay } from '../../../../src/server/hosting/recovery/store-replay.ts';
-import { duePayload, dueSession, switchPayload, switchSession } from '../../../../src/machine/due-entries.ts';
+import { duePayload, dueSession, switchPayload, switchSession } from '../../../../src/machine/log/due-entries.ts';
 import { ReplicatedMachine } from '../../../../src/machine/replicated-machine.ts';
 import { callEntry, commandEntry } from '../../../machine/log.ts';
 import { fork, type ListMachine } from '../../../machine/releases/lists.ts';

@@ -4,7 +4,7 @@
 import { describe, expect, it } from 'vitest';
 import { defaultRaftOptions, type RaftOptions } from '../../../../src/core/options.ts';
 import { entryBytes } from '../../../../src/core/types.ts';
-import { defaultSessionLimits } from '../../../../src/machine/sessions.ts';
+import { defaultSessionLimits } from '../../../../src/machine/apply/sessions.ts';
 import { defaultProposalLimits } from '../../../../src/member/member-options.ts';
 import { defaultSnapshotOptions } from '../../../../src/member/snapshots/snapshot-options.ts';
 import { BoundsChecker, type SimulationLimits } from '../../../../toolkit/simulation/checkers/bounds-checker.ts';

@@ -3,7 +3,7 @@
  * run simulate -- --mutants` measures how many other seeds each bug survives.
  */
 import { expect, test } from 'vitest';
-import { defaultSessionLimits } from '../../../../src/machine/sessions.ts';
+import { defaultSessionLimits } from '../../../../src/machine/apply/sessions.ts';
 import { mutantNamed, mutants, playedFor } from '../../../../toolkit/simulation/mutants/all.ts';
 import { drawPlan, type Plan } from '../../../../toolkit/simulation/plan.ts';
 import { runPlan } from '../../../../toolkit/simulation/run.ts';

@@ -1,0 +1,64 @@
+/**
+ * The replicated state of a group's seal, which `ReplicatedMachine` advances. It never goes back:
+ *
+ * 1. **Open.** The log means what it does to 1.0.0-rc.2, which may share the group.
+ * 2. **Fenced.** That release has halted. The rules still run as their code's options say.
+ * 3. **Sealed.** The rules run under a `Seal`. Each later upgrade replaces only its options.
+ */
+import type { Index } from '../../core/types.ts';
+import type { SessionId } from '../log/log-command.ts';
+import { decodeTerms, type Seal } from '../environment/seal.ts';
+
+export type SealState = { readonly kind: 'open' | 'fenced' } | { readonly kind: 'sealed'; readonly seal: Seal };
+
+/** Starts the session in which a server's restore upgrades a group. */
+export const restoreSession = 'restore';
+
+export class GroupSeal {
+  state: SealState = { kind: 'open' };
+  /**
+   * Why the running rules may never have been meant to run unsealed: the group has had no command, or none since a
+   * restore has upgraded it. Null otherwise. Only proposers read this, so a snapshot need not have it.
+   */
+  unused: 'new' | 'restored' | null = 'new';
+
+  /** Null until the group is sealed. */
+  get seal(): Seal | null {
+    return this.state.kind === 'sealed' ? this.state.seal : null;
+  }
+
+  get isFenced(): boolean {
+    return this.state.kind !== 'open';
+  }
+
+  fence(): void {
+    if (this.state.kind === 'open') this.state = { kind: 'fenced' };
+  }
+
+  /**
+   * Returns the seal that an upgrade entry leads to, and changes nothing.
+   * @throws RangeError if its terms are malformed
+   */
+  after(version: number, terms: Uint8Array | undefined, index: Index): Seal | null {
+    const { seal } = this;
+    if (terms === undefined) return seal && { ...seal, version, options: null };
+    const proposed = decodeTerms(terms);
+    return { ...(seal ?? { ...proposed, index }), version, options: proposed.options };
+  }
+
+  /** Puts the result of `after` in force. */
+  upgraded(seal: Seal | null, session: SessionId): void {
+    if (seal !== null) this.state = { kind: 'sealed', seal };
+    else if (session.startsWith(`${restoreSession}@`)) this.unused = 'restored';
+  }
+
+  commandApplied(): void {
+    this.unused = null;
+  }
+
+  /** @param version the group's machine version in the restored snapshot */
+  restored(state: SealState, version: number | null): void {
+    this.state = state;
+    this.unused = version === null ? 'new' : null;
+  }
+}

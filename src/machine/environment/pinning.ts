@@ -1,0 +1,233 @@
+/**
+ * Pins: while the application's code runs for a log entry, `Date` and `Math.random` follow from that entry. A seal adds
+ * `sealed-sources.ts`. The globals are replaced only for a synchronous call, so no other code sees the replacements.
+ */
+/* oxlint-disable no-restricted-globals, no-restricted-properties -- this file replaces the clock and `Math.random` */
+import { type Random, seededRandom } from '../../core/random.ts';
+import { RaftError } from '../../errors.ts';
+import { type ApplyContext, type MachineDefinition, randomSeedAt } from '../machine.ts';
+import { taggedRelease } from '../releases/fingerprint.ts';
+import { currentSeal } from './rules-scope.ts';
+import { sealedSources } from './sealed-sources.ts';
+
+/** Read only on demand, because a prediction that reads `wallTime` must be computed again at the commit. */
+type Source = Pick<ApplyContext, 'index' | 'term' | 'wallTime'>;
+
+let current: { readonly source: Source; random?: Random } | null = null;
+/** Counts the readings of the pinned clock and random numbers. */
+let readings = 0;
+/** Registered, because another copy of Flotilla may have defined the machine. */
+const failureMark = Symbol.for('flotilla.pinFailure');
+
+/** Returns the error of a member that cannot give the rules their environment. It must halt, because others can. */
+export const pinFailure = (message: string): RaftError =>
+  Object.defineProperty(new RaftError('MACHINE_EXHAUSTED', message), failureMark, { value: true });
+
+/** Returns whether `cause` comes from `pinFailure`. */
+export const isPinFailure = (cause: unknown): cause is RaftError => cause instanceof RaftError && failureMark in cause;
+
+// A package can keep a replacement beyond the call, so each one falls back to the global.
+function now(): number {
+  if (current === null) return Date.now();
+  readings++;
+  return current.source.wallTime;
+}
+
+/**
+ * Returns a stream of its own, so that a package's draws do not move `context.random`. Under a seal, it does not depend
+ * on the entry's time, which no prediction can know.
+ */
+function streamOf(source: Source): Random {
+  const seal = currentSeal();
+  if (seal) return seededRandom(...randomSeedAt(source.index, source.term, seal).map((word) => ~word));
+  const { index, wallTime } = source;
+  return seededRandom(~index, wallTime, Math.floor(wallTime / 2 ** 32));
+}
+
+/** The seeds and the arithmetic are a stored format: a change would alter the results of existing logs. */
+function random(): number {
+  if (current === null) return Math.random();
+  readings++;
+  const stream = (current.random ??= streamOf(current.source));
+  return (stream.below(2 ** 26) * 2 ** 27 + stream.below(2 ** 27)) / 2 ** 53;
+}
+
+/** The replacement of each `Date`. Fake timers and the determinism checks install their own. */
+const pinnedDates = new WeakMap<DateConstructor, DateConstructor>();
+
+function pinnedDateOf(Original: DateConstructor): DateConstructor {
+  const known = pinnedDates.get(Original);
+  if (known !== undefined) return known;
+  const Pinned: DateConstructor = new Proxy(Original, {
+    construct: (_, given: readonly unknown[], subclass) =>
+      Reflect.construct(
+        Original,
+        given.length === 0 ? [now()] : given,
+        subclass === Pinned ? Original : subclass,
+      ) as object,
+    apply: () => new Original(now()).toString(),
+    get: (_, name): unknown => (name === 'now' ? now : Reflect.get(Original, name)),
+  });
+  pinnedDates.set(Original, Pinned);
+  return Pinned;
+}
+
+/**
+ * Replaces a property of a built-in object, and returns the function that restores it.
+ * @throws RaftError MACHINE_EXHAUSTED if the object is frozen
+ */
+export function replace(owner: object, name: string, value: unknown): () => void {
+  const before = Reflect.getOwnPropertyDescriptor(owner, name);
+  if (before?.writable === true) {
+    // An assignment is faster than a definition, and `utc` replaces about 40 properties for each command.
+    const fields = owner as Record<string, unknown>;
+    fields[name] = value;
+    return () => void (fields[name] = before.value);
+  }
+  return redefine(owner, name, { value, writable: true }, before);
+}
+
+function redefine(
+  owner: object,
+  name: string,
+  property: PropertyDescriptor,
+  before = Reflect.getOwnPropertyDescriptor(owner, name),
+): () => void {
+  if (!Reflect.defineProperty(owner, name, { ...property, configurable: before?.configurable ?? true }))
+    throw pinFailure(
+      'the rules cannot run where `Date`, `Math` or another built-in object is frozen: do not freeze them',
+    );
+  return () => (before ? Reflect.defineProperty(owner, name, before) : Reflect.deleteProperty(owner, name));
+}
+
+/** Returns the object from which `start` inherits a property. Fake timers can make `Date` a subclass. */
+export function ownerOf(start: object, name: string): object {
+  let owner: object | null = start;
+  while (owner !== null && !Object.hasOwn(owner, name)) owner = Reflect.getPrototypeOf(owner);
+  return owner ?? start;
+}
+
+/** The `Date` that packages have seen when they loaded. */
+const LoadedDate = Date;
+// oxlint-disable-next-line typescript/unbound-method -- they are called with a map
+const { get: mapGet, has: mapHas } = Map.prototype;
+
+const keyIn = (map: Map<unknown, unknown>, key: unknown): unknown =>
+  typeof key === 'function' && key === Date && !mapHas.call(map, key) ? LoadedDate : key;
+
+function getAliased(this: Map<unknown, unknown>, key: unknown): unknown {
+  return mapGet.call(this, keyIn(this, key));
+}
+
+function hasAliased(this: Map<unknown, unknown>, key: unknown): boolean {
+  return mapHas.call(this, keyIn(this, key));
+}
+
+/**
+ * Replaces the global `Date`, and adds the functions that restore it to `restorers`.
+ *
+ * Libraries that clone or compare values recognize a date by `value.constructor === Date`, so that is replaced too.
+ * Others, such as rfdc, look the constructor up in a `Map` that they have filled earlier. Under a seal, a map therefore
+ * finds the original `Date` under its replacement.
+ */
+export function replaceDate(StandIn: DateConstructor, restorers: (() => void)[]): void {
+  if (currentSeal())
+    restorers.push(replace(Map.prototype, 'get', getAliased), replace(Map.prototype, 'has', hasAliased));
+  restorers.push(replace(Date.prototype, 'constructor', StandIn));
+  restorers.push(replace(globalThis, 'Date', StandIn));
+}
+
+const isSealedNow = (): boolean => current !== null && Boolean(currentSeal());
+
+const wrappedGetters = new WeakSet<object>();
+
+/** Replacing a getter for each command would take 10 µs, so it stays wrapped, and acts only within sealed rules. */
+function wrapGetter(owner: object, name: string, pin: (value: never) => unknown): void {
+  const original = Reflect.getOwnPropertyDescriptor(owner, name)?.get;
+  if (original === undefined || wrappedGetters.has(original)) return;
+  function get(this: unknown): unknown {
+    const value = original?.call(this) as never;
+    return isSealedNow() ? pin(value) : value;
+  }
+  wrappedGetters.add(get);
+  redefine(owner, name, { get });
+}
+
+/** A package can keep a replacement beyond the call, as uuid does, so a function falls back to the original. */
+function withFallback(replacement: unknown, original: unknown): unknown {
+  if (typeof replacement !== 'function' || typeof original !== 'function') return replacement;
+  return function (this: unknown, ...given: unknown[]): unknown {
+    return Reflect.apply(isSealedNow() ? replacement : original, this, given);
+  };
+}
+
+function pinSealedSources(restorers: (() => void)[]): void {
+  const { values, getters } = sealedSources(now);
+  for (const [start, name, value] of values)
+    restorers.push(replace(ownerOf(start, name), name, withFallback(value, Reflect.get(start, name))));
+  for (const [start, name, pin] of getters) wrapGetter(ownerOf(start, name), name, pin);
+}
+
+/**
+ * Runs a synchronous action with the clock and the random numbers of an entry. A nested call with the same `source`
+ * continues its random numbers.
+ * @throws RaftError MACHINE_EXHAUSTED if the globals are frozen; or whatever `action` throws
+ */
+export function withPins<Value>(source: Source, action: () => Value): Value {
+  const outer = current;
+  const restorers: (() => void)[] = [];
+  try {
+    if (outer === null) {
+      const Pinned = pinnedDateOf(Date);
+      restorers.push(replace(Math, 'random', random));
+      // Subclasses, and packages that have kept `Date`, call `now` on the original.
+      restorers.push(replace(Date, 'now', now));
+      replaceDate(Pinned, restorers);
+      if (currentSeal()) pinSealedSources(restorers);
+    }
+    current = outer?.source === source ? outer : { source };
+    return action();
+  } finally {
+    current = outer;
+    for (const restore of restorers) restore();
+  }
+}
+
+/** Runs an action that other members may skip, and that therefore must not use up the entry's random numbers. */
+export function asTrial<Value>(action: () => Value): Value {
+  const outer = current;
+  current = outer && { source: outer.source };
+  try {
+    return action();
+  } finally {
+    current = outer;
+  }
+}
+
+/**
+ * Runs the code of a version that lacks `pinned`, but precedes one that has it. The action is pinned only if a trial
+ * reads the clock or a random number. Deterministic code can notice that `Date` is another object, and must keep the
+ * results that it has in older tabs.
+ * @param trial does the same as `action`, without effects
+ */
+export function withInheritedPins<Value>(source: Source, action: () => Value, trial: () => unknown = action): Value {
+  const before = readings;
+  try {
+    asTrial(() => withPins(source, trial));
+  } catch (cause) {
+    if (isPinFailure(cause)) throw cause;
+  }
+  return readings === before ? action() : withPins(source, action);
+}
+
+/** Decodes a committed command as it was decoded for its entry, because a schema can read the clock too. */
+export function decodeAt<Command>(
+  machine: Pick<MachineDefinition<unknown, Command, unknown>, 'decode' | 'pinningOf'>,
+  body: Uint8Array,
+  source: Source & Pick<ApplyContext, 'version'>,
+): Command {
+  const decode = (): Command => machine.decode(body, source.version);
+  const pinning = machine.pinningOf?.(source.version, taggedRelease(body));
+  if (pinning === 'inherited') return withInheritedPins(source, decode);
+  return pinning === 'own' ? withPins(source, decode) : decode();
+}

@@ -1,0 +1,192 @@
+/**
+ * While the application's rules run, the default time zone and locale are those of their group, or UTC and `en-US` with
+ * the option `utc`. As in `pinning.ts`, the globals are replaced only for a synchronous call. Whatever they return is a
+ * stored format, because a change would alter the results of existing logs.
+ */
+/* oxlint-disable no-restricted-globals -- this file replaces `Date` */
+import type { RaftError } from '../../errors.ts';
+import { isExhaustion } from '../log/committed-command.ts';
+import { isHostRegion } from './host-region.ts';
+import { ownerOf, pinFailure, replace, replaceDate } from './pinning.ts';
+import { dateArguments, localDateMethods, parseInZone } from './regional-date.ts';
+import { type Defaults, intlArguments, intlServices, isSupported, localeMethods } from './regional-intl.ts';
+import type { GroupRegion } from './seal.ts';
+import { fixedZone, namedZone, type TimeZone } from './time-zone.ts';
+
+/** A time zone without summer time, and a locale. */
+export interface Region {
+  /** The zone's name for `Intl`, such as `Etc/GMT+11`. */
+  readonly timeZone: string;
+  /** The zone's offset east of UTC, such as -660. */
+  readonly offsetMinutes: number;
+  readonly locale: string;
+}
+
+export const utcRegion: Region = { timeZone: 'UTC', offsetMinutes: 0, locale: 'en-US' };
+
+/** What the replaced functions ask of a region. */
+interface Emulation extends Defaults {
+  readonly zone: TimeZone;
+}
+
+type Builtin = ((...given: unknown[]) => unknown) & (new (...given: unknown[]) => object);
+/** Replaces one call of a built-in function. */
+type Call = (region: Emulation, self: unknown, given: unknown[], original: Builtin) => unknown;
+/** A property to replace, with the function that creates its replacement. */
+type Slot = readonly [owner: object, name: string, create: (original: Builtin) => unknown];
+
+let current: Emulation | null = null;
+/** Set once the running rules have needed what this member lacks. */
+let missing: RaftError | null = null;
+let methodSlots: readonly Slot[] | undefined;
+/** The replacement of each function. Pins, fake timers and the determinism checks install their own functions. */
+const replacements = new WeakMap<Builtin, unknown>();
+
+// A package can keep a replacement beyond the call, so each one falls back to the original.
+const methodWith = (call: Call) => (original: Builtin) =>
+  function (this: unknown, ...given: unknown[]): unknown {
+    return current === null ? Reflect.apply(original, this, given) : call(current, this, given, original);
+  };
+
+function constructorWith(Original: Builtin, convert: (region: Emulation, given: unknown[]) => unknown[], call: Call) {
+  const Regional: Builtin = new Proxy(Original, {
+    construct: (_, given: unknown[], subclass) =>
+      Reflect.construct(
+        Original,
+        current === null ? given : convert(current, given),
+        subclass === Regional ? Original : subclass,
+      ) as object,
+    apply: (_, self, given: unknown[]) =>
+      current === null ? Reflect.apply(Original, self, given) : call(current, self, given, Original),
+  });
+  return Regional;
+}
+
+const regionalDate = (Original: Builtin): Builtin =>
+  constructorWith(
+    Original,
+    ({ zone }, given) => dateArguments(given, zone),
+    () => (new Original() as Date).toString(),
+  );
+
+const regionalParse = methodWith(({ zone }, _, [text]) => parseInZone(String(text), zone));
+
+const regionalService = (name: string) => (Original: Builtin) =>
+  constructorWith(
+    Original,
+    (region, given) => intlArguments(name, given, region),
+    (region, self, given) => Reflect.apply(Original, self, intlArguments(name, given, region)),
+  );
+
+const serviceSlots = intlServices.map((name) => [name, regionalService(name)] as const);
+
+function listMethodSlots(): Slot[] {
+  const dates = Object.entries(localDateMethods()).map(([name, method]): Slot => {
+    const call: Call = ({ zone }, self, given) => method(self as Date, zone, given);
+    return [ownerOf(Date.prototype, name), name, methodWith(call)];
+  });
+  const locales = localeMethods().map(([prototype, name, convert]): Slot => {
+    const call: Call = (region, self, given, original) => Reflect.apply(original, self, convert(given, region));
+    return [ownerOf(prototype, name), name, methodWith(call)];
+  });
+  return [...dates, ...locales];
+}
+
+/** Replaces the globals, and adds the functions that restore them to `restorers`. */
+function install(restorers: (() => void)[]): void {
+  const replacementOf = (original: Builtin, create: Slot[2]): unknown => {
+    if (!replacements.has(original)) replacements.set(original, create(original));
+    return replacements.get(original);
+  };
+  const put = ([owner, name, create]: Slot): void => {
+    const original = Reflect.get(owner, name) as Builtin | undefined;
+    // Older engines lack some constructors of `Intl`.
+    if (original !== undefined) restorers.push(replace(owner, name, replacementOf(original, create)));
+  };
+  for (const slot of (methodSlots ??= listMethodSlots())) put(slot);
+  for (const [name, create] of serviceSlots) put([Intl, name, create]);
+  // Subclasses, and packages that have kept `Date`, call `parse` on the original.
+  put([Date, 'parse', regionalParse]);
+  replaceDate(replacementOf(Date, regionalDate) as DateConstructor, restorers);
+}
+
+function emulate<Value>(region: Emulation, action: () => Value): Value {
+  const outer = current;
+  const restorers: (() => void)[] = [];
+  try {
+    if (outer === null) install(restorers);
+    current = region;
+    const value = action();
+    assertRegionAvailable();
+    return value;
+  } catch (cause) {
+    throw missing ?? cause;
+  } finally {
+    current = outer;
+    if (outer === null) missing = null;
+    for (const restore of restorers) restore();
+  }
+}
+
+/**
+ * Throws if the running rules have needed a time zone or locale that this member lacks, even if they have caught that
+ * error. Call it before their result takes effect.
+ * @throws RaftError MACHINE_EXHAUSTED
+ */
+export function assertRegionAvailable(): void {
+  if (missing !== null) throw missing;
+}
+
+/** Returns what `read` finds in `Intl`. Otherwise this member must halt, because other members may have it. */
+function required<Value>(what: string, read: () => Value | null): Value {
+  try {
+    const value = read();
+    if (value !== null) return value;
+  } catch (cause) {
+    // `Intl` refuses a name with a `RangeError`.
+    if (!(cause instanceof RangeError) || isExhaustion(cause)) throw cause;
+  }
+  const remedy = 'update the browser or runtime, or open the group in another one';
+  throw (missing ??= pinFailure(`the rules need the group's ${what}, which \`Intl\` lacks here: ${remedy}`));
+}
+
+function groupEmulation({ timeZone, locale }: GroupRegion): Emulation {
+  const localeFor = (service?: string): string =>
+    service === undefined ? locale : required(`locale ${locale}`, () => (isSupported(service, locale) ? locale : null));
+  let zone: TimeZone | undefined;
+  const load = (): TimeZone =>
+    (zone ??= required(`time zone ${timeZone}`, () => namedZone(timeZone, () => localeFor('DateTimeFormat'))));
+  return {
+    zone: { offsetAt: (time) => load().offsetAt(time), nameAt: (time) => load().nameAt(time) },
+    timeZone() {
+      load();
+      return timeZone;
+    },
+    locale: localeFor,
+  };
+}
+
+const groupEmulations = new WeakMap<GroupRegion, Emulation>();
+
+/**
+ * Runs a synchronous action for a group whose rules have this time zone and locale. If they are the host's, it replaces
+ * nothing.
+ * @throws RaftError MACHINE_EXHAUSTED if the action needs a zone or locale that `Intl` lacks, or if the globals are
+ *   frozen; or whatever `action` throws
+ */
+export function withGroupRegion<Value>(region: GroupRegion, action: () => Value): Value {
+  if (current === null && isHostRegion(region)) return action();
+  const emulation = groupEmulations.get(region) ?? groupEmulation(region);
+  groupEmulations.set(region, emulation);
+  return emulate(emulation, action);
+}
+
+/**
+ * Runs a synchronous action in which `region` is the default time zone and locale. The innermost call wins. A field of
+ * `region` is read only when the action depends on it.
+ * @throws RaftError MACHINE_EXHAUSTED if the globals are frozen; or whatever `action` throws
+ */
+export function withRegion<Value>(region: Region, action: () => Value): Value {
+  const zone = fixedZone(() => region.offsetMinutes * 60_000);
+  return emulate({ zone, timeZone: () => region.timeZone, locale: () => region.locale }, action);
+}

@@ -1,0 +1,87 @@
+/**
+ * The seal: what a group has recorded about the environment of its rules, so that a command has one outcome on every
+ * member and at every replay (C33). Entries before the seal run as their code's options say. `group-seal.ts` tracks it
+ * through the log, and `rules-scope.ts` puts it in force.
+ */
+import type { Index } from '../../core/types.ts';
+import { FieldReader } from '../../encoding/field-reader.ts';
+import { decode, encode } from '../../encoding/msgpack.ts';
+
+/** The default time zone and locale of a group's rules. */
+export interface GroupRegion {
+  /** An IANA time zone, such as `Europe/Berlin`. */
+  readonly timeZone: string;
+  /** A BCP 47 language tag, such as `de-DE`. */
+  readonly locale: string;
+}
+
+/** How the code of one machine version runs. */
+export interface RunOptions {
+  /** Whether the clock and `Math.random` follow from the log entry. */
+  readonly pinned: boolean;
+  /** Whose time zone and locale apply: the group's, UTC with `en-US`, or each member's own. */
+  readonly region: 'group' | 'utc' | 'own';
+}
+
+/** Returns how a version with these options of `defineMachine` runs under a seal. */
+export function sealedOptions({
+  pinned = true,
+  utc,
+}: {
+  readonly pinned?: boolean;
+  readonly utc?: boolean;
+}): RunOptions {
+  if (utc === undefined) return { pinned, region: 'group' };
+  return { pinned, region: utc ? 'utc' : 'own' };
+}
+
+/** What an upgrade entry proposes. Only a group's first such entry sets the region and the seed. */
+export interface SealTerms extends GroupRegion {
+  /** Two 32-bit integers that make the group's random numbers differ from those of other groups. */
+  readonly seed: readonly [number, number];
+  /** The options of the entry's machine version; null if they follow the code, as in development mode. */
+  readonly options: RunOptions | null;
+}
+
+export interface Seal extends SealTerms {
+  /** The log index of the entry that has sealed the group. */
+  readonly index: Index;
+  /** The machine version that `options` belongs to. */
+  readonly version: number;
+}
+
+const maxSeed = 0xffff_ffff;
+
+/** Checks only the form of a name. Whether `Intl` knows it differs between members, so it cannot decide an outcome. */
+export const isRegionName = (text: string): text is string => /^[!-~]{1,128}$/.test(text);
+
+const isRegionKind = (text: string): text is RunOptions['region'] => ['group', 'utc', 'own'].includes(text);
+
+function termsFields({ timeZone, locale, seed, options }: SealTerms): unknown[] {
+  return [timeZone, locale, ...seed, ...(options === null ? [] : [options.pinned, options.region])];
+}
+
+function readTerms(fields: FieldReader): SealTerms {
+  return {
+    timeZone: fields.text(isRegionName),
+    locale: fields.text(isRegionName),
+    seed: [fields.integer(0, maxSeed), fields.integer(0, maxSeed)],
+    options: fields.remaining > 0 ? { pinned: fields.boolean(), region: fields.text(isRegionKind) } : null,
+  };
+}
+
+export const encodeTerms = (terms: SealTerms): Uint8Array => encode(termsFields(terms));
+
+/** @throws RangeError if the bytes are malformed */
+export const decodeTerms = (bytes: Uint8Array): SealTerms => readTerms(new FieldReader(decode(bytes, 1)));
+
+export const encodeSeal = (seal: Seal): Uint8Array => encode([seal.index, seal.version, ...termsFields(seal)]);
+
+/** @throws RangeError if the bytes are malformed */
+export function decodeSeal(bytes: Uint8Array): Seal {
+  const fields = new FieldReader(decode(bytes, 1));
+  return { index: fields.integer(), version: fields.integer(1), ...readTerms(fields) };
+}
+
+/** Returns the seal under which the entry at `index` has run; null if that entry precedes it. */
+export const sealAt = (seal: Seal | null, index: Index): Seal | null => (seal && index > seal.index ? seal : null);
