@@ -59,7 +59,7 @@ const config: ViteUserConfig = defineConfig({
   build: {
     outDir: at('dist/demo'),
     emptyOutDir: true,
-    target: 'es2022',
+    target: 'es2024',
     license: { fileName: 'licenses.txt' },
     rolldownOptions: {
       input: ['index.html', 'live/member.html', ...applications.map((name) => `${name}/index.html`)].map(inDemo),

@@ -23,14 +23,8 @@ export interface Declarations {
 export const opaqueTypes: ReadonlySet<string> = new Set(['Exchange', 'PeerProtocol']);
 
 const compilerOptions: ts.CompilerOptions = {
-  target: ts.ScriptTarget.ES2022,
-  lib: [
-    'lib.es2023.d.ts',
-    'lib.es2024.string.d.ts',
-    'lib.esnext.disposable.d.ts',
-    'lib.dom.d.ts',
-    'lib.dom.iterable.d.ts',
-  ],
+  target: ts.ScriptTarget.ES2024,
+  lib: ['lib.es2024.d.ts', 'lib.esnext.disposable.d.ts', 'lib.dom.d.ts', 'lib.dom.iterable.d.ts'],
   module: ts.ModuleKind.NodeNext,
   moduleResolution: ts.ModuleResolutionKind.NodeNext,
   moduleDetection: ts.ModuleDetectionKind.Force,

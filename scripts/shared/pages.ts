@@ -92,7 +92,7 @@ export async function bundle({
     build: {
       outDir: at(outDir),
       emptyOutDir: false,
-      target: 'es2022',
+      target: 'es2024',
       sourcemap: isPublished,
       reportCompressedSize: false,
       // Vite does not minify the whitespace of an ES module.

@@ -24,7 +24,7 @@ const bundles = new Map<string, string>();
 
 /** Bundles a Worker from the sources, as wrangler does: only Node's own modules stay external. */
 export function bundleOf(entry: string): string {
-  const options = ['--bundle', '--format=esm', '--target=es2022', '--external:node:*', '--log-level=error'];
+  const options = ['--bundle', '--format=esm', '--target=es2024', '--external:node:*', '--log-level=error'];
   const alias = '--alias:flotilla/edge=./src/server/edge/index.ts';
   const code =
     bundles.get(entry) ??
