@@ -16,6 +16,7 @@ export const releases = [
   '0f70c17e',
   '03f91977',
   'fbf8df9a',
+  'b11e9923',
 ] as const;
 export type Release = (typeof releases)[number];
 
@@ -23,10 +24,11 @@ export type Release = (typeof releases)[number];
 export const previous = 'fbf8df9a';
 
 /** The releases whose code is kept. Today's code refuses the first. */
-export const runnableReleases: readonly RunnableRelease[] = ['03f91977', previous];
-export type RunnableRelease = '03f91977' | typeof previous;
+export const runnableReleases: readonly RunnableRelease[] = ['03f91977', previous, 'b11e9923'];
+export type RunnableRelease = '03f91977' | typeof previous | 'b11e9923';
 
-export const releasesSince = (first: Release): readonly Release[] => releases.slice(releases.indexOf(first));
+/** The newest release has no stores yet. */
+export const releasesSince = (first: Release): readonly Release[] => releases.slice(releases.indexOf(first), -1);
 
 const read = (release: Release, name: string): Buffer => readFileSync(new URL(`${release}/${name}`, import.meta.url));
 

@@ -35,6 +35,7 @@ export const builds: Readonly<Record<BuildName, Build>> = {
   today: { Host, features, defineMachine, wireMinor },
   '03f91977': await load('03f91977', 11),
   [previous]: await load(previous, 12),
+  b11e9923: await load('b11e9923', 13),
 };
 
 /** Opens the host of tab `number`. Its links and its database run today's code. */
