@@ -9,7 +9,7 @@ import { warnOnce } from '../group/ignored-options.ts';
 import type { GroupId } from '../ids.ts';
 import type { KeptFailure, ProposalHandle, ProposalKeeper } from '../member/commands/proposal.ts';
 import type { Stamp } from '../storage/erasure-mark.ts';
-import type { KeptRow, KeptWrite } from '../storage/kept-table.ts';
+import type { KeptRow } from '../storage/kept-table.ts';
 import { type Platform, randomOf } from './platform.ts';
 
 /** How long the application has to read `settled` of a restored command that has failed. */
@@ -26,7 +26,6 @@ export interface FailedCommand extends KeptFailure {
 export class FailureKeeper implements ProposalKeeper {
   /** See `FailureSource.unstored`. */
   unstored = 0;
-  declare take: KeptWrite | undefined;
   /** Whether rows are stored. See `GroupRecord.keepsFailures`. */
   declare keepsFailures: boolean | undefined;
   /** See `Erasures.stamp`. Set once the group has a replica. */

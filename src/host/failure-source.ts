@@ -1,4 +1,4 @@
-/** How `trackSync` learns of failed commands, and puts them back. */
+/** How `trackSync` learns of failed commands. */
 import type { RaftError } from '../errors.ts';
 import type { ProposalHandle } from '../member/commands/proposal.ts';
 import type { KeptRow } from '../storage/kept-table.ts';
@@ -24,21 +24,14 @@ export interface FailureSource {
    * the call rejects, so it must run no code of the application.
    */
   track(listener: (failure: Failure) => void): void;
-  /** Runs `propose`. Its command enters the outbox, unless the group was opened with `outbox: false`. */
-  storing<Value>(propose: () => Value): Value;
-  /** Whether `taking` works: the database has a `KeptTable`, and new commands enter an outbox now. */
+  /** Whether `OutboxRequest.take` works: the database has a `KeptTable`, and new commands enter an outbox now. */
   readonly canTake: boolean;
-  /**
-   * Runs `propose`. Its command enters the outbox in the transaction that takes `id`, and is not sent before. It must
-   * have no deadline: if it expired before that transaction, it would get a second row.
-   */
-  taking<Value>(id: string, propose: () => Value): Value;
   /** The number of kept changes that are only in memory. The tracker sets it, and a sign-out reads it. */
   unstored: number;
 }
 
 /** Not part of `FailureKeeper`, so that bundlers omit it from pages without a tracker. */
-export function failureSourceOf({ proposals, platform, record }: FeatureContext): FailureSource {
+export function failureSourceOf({ proposals, platform }: FeatureContext): FailureSource {
   const { keeper } = proposals;
   return {
     track(listener) {
@@ -46,18 +39,9 @@ export function failureSourceOf({ proposals, platform, record }: FeatureContext)
       keeper.listener = (failed) => listener(asFailure(failed));
       for (const failed of keeper.earlier.splice(0)) keeper.listener(failed);
     },
-    storing: (propose) => proposals.proposals.storing(propose),
     get canTake() {
       const hasOutbox = proposals.outboxNumber !== null || proposals.memberOutbox !== null;
       return platform.database.kept !== undefined && proposals.keepsNew && hasOutbox;
-    },
-    taking(id, propose) {
-      keeper.take = { group: record.group, take: id };
-      try {
-        return propose();
-      } finally {
-        keeper.take = undefined;
-      }
     },
     get unstored() {
       return keeper.unstored;

@@ -22,8 +22,7 @@ test.each([0, 60_000])('it applies each command once and in order, after a delay
   // Either the commands or their results are still on their way when the page ends.
   tabs.delayMs = delayMs + 200;
   const propose = (text: string): void => void writer.propose(text).catch(() => undefined);
-  const submit = (text: string): void =>
-    writer.control.replica().member.components.proposals.storing(() => propose(text));
+  const submit = (text: string): void => void writer.control.proposing.propose(text, {}, {}).catch(() => undefined);
   propose('a');
   await tabs.pass(20);
   submit('b');

@@ -414,11 +414,10 @@ export class Page {
       const write = site.ledger.propose(this.browser.name, scheduler.now);
       report.tell(`${this.name} proposes write ${write.id} to ${site.name}`);
       try {
-        const propose = () => group.propose(proposalOf(site.plan, this.build.version, write.id, file, this.#account));
+        const command = proposalOf(site.plan, this.build.version, write.id, file, this.#account);
         // Every other write asks for the outbox, as `submit` does.
         const isSubmitted = maySubmit && write.id % 2 === 0;
-        const { proposals } = group.control.replica().member.components;
-        const proposed = isSubmitted ? proposals.storing(propose) : propose();
+        const proposed = isSubmitted ? group.control.proposing.propose(command, {}, {}) : group.propose(command);
         if (site.plan.hasOutbox || isSubmitted) this.#expectDelivery(write, group);
         await proposed.catch(() => proposed.settled);
         const servers = server.groups.map(({ control }) => control.replica().member);

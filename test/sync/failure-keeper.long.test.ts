@@ -56,7 +56,10 @@ async function setUp({ isShared = true, wasTracked = true } = {}) {
       source.track((failure) => failures.push(failure));
       return failures;
     }
-    const retry = (): Promise<unknown> => source.taking('row', () => send('again'));
+    const retry = (): Promise<unknown> =>
+      group.control.proposing
+        .propose('again', { timeoutMs: Infinity }, { take: { group: id, take: 'row' } })
+        .catch((error: unknown) => error);
     return { host, group, source, send, queue, track, retry };
   }
   const page = await open();
@@ -144,9 +147,12 @@ test('a lone leader takes the row of a retry, and keeps the order of its command
   expect([group.state, await kept()]).toEqual([['first', 'again', 'last'], []]);
 });
 
-test('a take belongs only to the first command that is proposed under it', async () => {
+test('a take belongs only to its own command, and not to one that a listener proposes during the call', async () => {
   const { tabs, page } = await setUp();
-  const calls = page.source.taking('row', () => [page.send('again'), page.send('of a listener')]);
+  const calls: Promise<unknown>[] = [];
+  const listener = vi.fn().mockImplementationOnce(() => calls.push(page.send('of a listener')));
+  page.group.control.observables.optimistic.onLocalChange(listener);
+  calls.unshift(page.retry());
   expect(page.group.control.replica().member.proposals).toMatchObject([{ take: { take: 'row' } }, { take: undefined }]);
   expect(await tabs.outcome(Promise.all(calls))).toEqual([0, 1]);
 });

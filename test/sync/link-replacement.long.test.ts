@@ -21,8 +21,8 @@ beforeEach(() => void collectWarnings());
 function at(step: Step, { group }: Tab, strike: () => void): void {
   const { proposing, clock } = group.control;
   const propose = proposing.proposeSystem.bind(proposing);
-  const spy = vi.spyOn(proposing, 'proposeSystem').mockImplementation((body, options) => {
-    const proposed = propose(body, options);
+  const spy = vi.spyOn(proposing, 'proposeSystem').mockImplementation((body, ...rest) => {
+    const proposed = propose(body, ...rest);
     if (step.startsWith(`${decodeOperation(body).kind} `)) {
       spy.mockRestore();
       if (step.endsWith('proposed')) clock.defer(strike);

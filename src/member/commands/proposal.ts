@@ -68,6 +68,22 @@ export interface ProposalHandle {
   withdraw(error: RaftError): boolean;
 }
 
+/** Asks for a command to enter the outbox before it is sent. See `OutboxPolicy`. */
+export interface OutboxRequest {
+  /**
+   * The write that takes the kept row which the command replaces, in the transaction that stores the command. The
+   * command must have no deadline: if it expired before that transaction, it would get a second row.
+   */
+  readonly take?: KeptWrite | undefined;
+}
+
+/** What a caller chooses for one proposal. */
+export interface ProposalOptions {
+  /** Milliseconds after which the command is withdrawn if it is still unsent. Default: no expiry. */
+  readonly expiresInMs?: number | null | undefined;
+  readonly outbox?: OutboxRequest | undefined;
+}
+
 /** How a failed command leaves the outbox. */
 export interface KeptFailure {
   /** Stores the command's row, in the transaction that removes the command. */
@@ -78,8 +94,6 @@ export interface KeptFailure {
 
 /** Keeps failed commands for their user. `host/failure-keeper.ts` implements it. */
 export interface ProposalKeeper {
-  /** The write that takes the row which the next command retries. `Proposals.add` clears it. */
-  take: KeptWrite | undefined;
   /** Called before a failed command leaves the outbox. Returns undefined if it is not kept. */
   failed(proposal: ProposalHandle, error: RaftError, isRestored: boolean): KeptFailure | undefined;
 }

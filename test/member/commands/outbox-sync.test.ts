@@ -507,9 +507,8 @@ class RestlessTab {
   #give(): void {
     const id = ++this.#given;
     this.#instances.set(id, this.#proposals);
-    const add = () => this.#proposals.add(Uint8Array.of(id >> 8, id & 255), 0, (outcome) => this.#tell(id, outcome));
-    if (this.#chance(50)) this.#proposals.storing(add);
-    else add();
+    const outbox = this.#chance(50) ? {} : undefined;
+    this.#proposals.add(Uint8Array.of(id >> 8, id & 255), 0, (outcome) => this.#tell(id, outcome), { outbox });
   }
 
   /** Releases or reacquires the outbox, as a page does when it enters or leaves the back-forward cache. */
