@@ -4,7 +4,7 @@ import { RaftError } from '../errors.ts';
 import { deleteStored } from '../host/delete-stored.ts';
 import { lostCommands } from '../features/recovery/list-copies.ts';
 import { readCopyLog, type VerifiedCopy } from '../host/copy-reading.ts';
-import type { LocalGroup } from '../host/local-group.ts';
+import type { FeatureContext } from '../host/feature-context.ts';
 import { unsharedLock } from '../host/platform.ts';
 import { type GroupId, hostOf } from '../ids.ts';
 import { proposalIn } from '../machine/log/command-ids.ts';
@@ -16,13 +16,13 @@ import type { Authorship } from '../storage/retained-log.ts';
 import type { CommandOrigin, CopyContent } from './context.ts';
 import { replayCopy } from './replay-copy.ts';
 
-export async function awaitsComparison({ platform: { database }, record }: LocalGroup): Promise<boolean> {
+export async function awaitsComparison({ platform: { database }, record }: FeatureContext): Promise<boolean> {
   const { retainedLogs = [] } = (await database.group(record.group)) ?? {};
   const copies = await Promise.all(retainedLogs.map(({ group }) => database.group(group)));
   return copies.some((copy) => copy !== null && copy.lost === undefined);
 }
 
-function hasUnlistedCommands({ replicas }: LocalGroup, copy: GroupRecord, entries: readonly Entry[]): boolean {
+function hasUnlistedCommands({ replicas }: FeatureContext, copy: GroupRecord, entries: readonly Entry[]): boolean {
   const listed = new Set(copy.lost?.indexes);
   const { machine } = replicas.visible.member.components;
   return entries.some((entry) => {
@@ -33,14 +33,14 @@ function hasUnlistedCommands({ replicas }: LocalGroup, copy: GroupRecord, entrie
 }
 
 /** Returns whether the group has applied this very entry, because a later rollback has returned to its history. */
-function isRestored({ replicas }: LocalGroup, { index, term, data }: Entry): boolean {
+function isRestored({ replicas }: FeatureContext, { index, term, data }: Entry): boolean {
   const { appliedIndex, components } = replicas.visible.member;
   const ours = index <= appliedIndex ? components.raft.entryAt(index) : undefined;
   return ours?.term === term && equalBytes(ours.data, data);
 }
 
 function originsOf(
-  local: LocalGroup,
+  local: FeatureContext,
   copy: GroupRecord,
   entries: readonly Entry[],
   verified: VerifiedCopy,
@@ -62,7 +62,7 @@ function originsOf(
   });
 }
 
-export async function readCopy(local: LocalGroup, id: GroupId): Promise<CopyContent | null> {
+export async function readCopy(local: FeatureContext, id: GroupId): Promise<CopyContent | null> {
   const { database } = local.platform;
   try {
     const record = await database.group(id);
@@ -80,13 +80,13 @@ export async function readCopy(local: LocalGroup, id: GroupId): Promise<CopyCont
   }
 }
 
-export async function decidedOffers({ platform }: LocalGroup, id: GroupId): Promise<readonly Authorship[] | null> {
+export async function decidedOffers({ platform }: FeatureContext, id: GroupId): Promise<readonly Authorship[] | null> {
   const record = await platform.database.group(id);
   return record && (record.decided ?? []);
 }
 
 /** @throws RaftError STORAGE_IN_USE if a tab has the copy open; STORAGE_FAILED */
-export function forgetCopy(local: LocalGroup, id: GroupId): Promise<void> {
+export function forgetCopy(local: FeatureContext, id: GroupId): Promise<void> {
   const { platform } = local;
   return local.changeStore(async () => {
     const lock = platform.shared ? await platform.shared.locks.take(id) : unsharedLock;

@@ -1,6 +1,6 @@
 /** Gives a tracker what the public `Group` lacks, from the host that has opened the group. */
 import { failureSourceOf } from '../host/failure-source.ts';
-import type { LocalGroup } from '../host/local-group.ts';
+import { contextOf, type FeatureContext } from '../host/feature-context.ts';
 import { exportCustom } from '../storage/custom-inspection.ts';
 import { keptTableOf } from '../storage/kept-table-of.ts';
 import { rootOf } from '../transport/signaling/access-token.ts';
@@ -10,33 +10,32 @@ import { startPreview } from './preview-command.ts';
 import { awaitsComparison, decidedOffers, forgetCopy, readCopy } from './stored-copies.ts';
 
 /** A group's address comes from its invite, so a preview that opens a production link is connected to production. */
-function isOwnSite({ record, options }: LocalGroup, siteHost: string | null): boolean {
+function isOwnSite({ record, options }: FeatureContext, siteHost: string | null): boolean {
   if (record.signaling === null) return true;
   if (options.signaling) return rootOf(options.signaling) === rootOf(record.signaling);
   return siteHost === null || new URL(record.signaling).host === siteHost;
 }
 
 /** Predicts the check of `group.recover`. Only its server can recover a group with accounts. */
-function mayRecover({ group, record, replicas }: LocalGroup): boolean {
+function mayRecover({ group, record, replicas }: FeatureContext): boolean {
   const { isReadOnly, member } = replicas.visible;
   if (isReadOnly || record.account !== undefined || member.policy.links.excludes(member.id)) return false;
   return group.me === null || group.me.role === 'owner';
 }
 
-async function markTracked({ platform: { database }, record }: LocalGroup): Promise<void> {
+async function markTracked({ platform: { database }, record }: FeatureContext): Promise<void> {
   if (database.kept === undefined || record.keepsFailures === true) return;
   await database.updateGroup(record.group, { keepsFailures: true });
 }
 
-async function exportStore({ platform: { database }, record }: LocalGroup): Promise<Blob> {
+async function exportStore({ platform: { database }, record }: FeatureContext): Promise<Blob> {
   const pieces: BlobPart[] = [];
   for await (const piece of exportCustom(database, record.group)) pieces.push(piece as Uint8Array<ArrayBuffer>);
   return new Blob(pieces, { type: 'application/octet-stream' });
 }
 
 export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHost {
-  // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- only `LocalGroup` creates groups
-  const local = group.control.owner as LocalGroup;
+  const local = contextOf(group);
   const { replica } = group.control;
   const { database } = local.platform;
   const { account, origin } = local.record;
