@@ -1,7 +1,7 @@
 /**
  * Carries out a user's decision to give up her side of a split (M25). The decision is stored, and is at one of three
  * steps. Each change of step is one write that deletes nothing, and stops the replica so that the application reopens
- * it.
+ * it. `SideChoice` says which side she joins.
  *
  * - `waiting`: the member runs on its own side, whose other members need its vote, until the other side is online.
  * - `switched`: the host is in the other generation, and its store is marked as stale. Like that of a clone, the store
@@ -19,20 +19,16 @@ import type { YieldState } from '../../group/split.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
-import { forkOf, type Generation, relationOf, sharedLength } from '../../identity/group-generation.ts';
+import { forkOf, sharedLength } from '../../identity/group-generation.ts';
 import type { DecodedInvite } from '../../identity/invite.ts';
 import { type PendingYield, pendingYield, switchedYield } from '../../identity/pending-yield.ts';
-import type { Rival } from '../../identity/rival.ts';
-import { type HostId, hostOf } from '../../ids.ts';
+import { hostOf } from '../../ids.ts';
 import type { GroupChange, GroupRecord } from '../../storage/database.ts';
-import type { KnownSides } from './known-sides.ts';
 import { leavingStoreBehind } from './new-generation.ts';
 import type { PrimaryElection, SideWatch } from './recovery-steps.ts';
-import type { SplitWatch } from './split-watch.ts';
-import { rejects, survivesMutualYield } from './survivor.ts';
+import { isSame, type Peer, SideChoice, type Sides, type Target } from './side-choice.ts';
+import { survivesMutualYield } from './survivor.ts';
 
-/** How long a host counts as online after it has tried to connect. */
-const onlineMs = 15_000;
 const maxRefusedInvites = 16;
 
 /** Why a step has stopped the group, for developers and for end users. */
@@ -45,29 +41,20 @@ const stops = {
   mutual: ['the other side of the split has yielded to this one', 'The others are joining your version, so it stays.'],
 } as const;
 
-type Peer = Pick<Rival, 'host' | 'generation'>;
-type Target = Pick<PendingYield, 'to' | 'hosts'>;
-
-interface Sides {
-  readonly current: Generation;
-  readonly splits: SplitWatch;
-  readonly knownSides: KnownSides;
-}
-
 export class Yielding implements GroupFeature {
   readonly #context: FeatureContext;
   readonly #sides: Sides;
+  readonly #choice: SideChoice;
   readonly #watch: SideWatch | null;
   readonly #tabs: PrimaryElection | null;
   /** The record as last read. Another tab may have changed it since, so each step reads it again. */
   #record: GroupRecord;
-  /** When each host of another generation last tried to connect, from `Clock.now`. */
-  readonly #metAt = new Map<HostId, number>();
   #isStepping = false;
 
   constructor(context: FeatureContext, sides: Sides, watch: SideWatch | null, tabs: PrimaryElection | null) {
     this.#context = context;
     this.#sides = sides;
+    this.#choice = new SideChoice(context, sides, watch);
     this.#watch = watch;
     this.#tabs = tabs;
     this.#record = context.record;
@@ -77,60 +64,22 @@ export class Yielding implements GroupFeature {
   get state(): YieldState | null {
     const pending = this.#pending;
     if (pending !== null) return pending.step === 'refused' ? 'needs-invite' : 'waiting';
-    return this.#target() === null ? null : 'possible';
+    return this.#choice.target() === null ? null : 'possible';
   }
 
   get #pending(): PendingYield | null {
     const pending = pendingYield(this.#record);
     if (pending === null) return null;
-    const isOver = pending.step === 'switched' ? !this.#context.replicas.visible.isCopy : !this.#remaining(pending);
+    const isOver =
+      pending.step === 'switched' ? !this.#context.replicas.visible.isCopy : !this.#choice.remaining(pending);
     return isOver ? null : pending;
-  }
-
-  /** The hosts that are known to stay apart from this side. */
-  get #peers(): readonly Peer[] {
-    return [...this.#sides.splits.apart, ...this.#sides.knownSides.list];
-  }
-
-  /** Returns what is still known of a side, which may have recovered again or have joined us; else null. */
-  #remaining({ to, hosts }: Target): Target | null {
-    const peer = this.#peers.find(({ host, generation }) => hosts.includes(host) || isSame(generation, to));
-    return peer === undefined ? null : this.#sideIn(peer.generation);
-  }
-
-  #sideIn(to: Generation): Target {
-    const hosts = this.#peers.filter(({ generation }) => isSame(generation, to)).map(({ host }) => host);
-    return { to, hosts: [...new Set(hosts)] };
-  }
-
-  /** Returns the side to which a user would yield now: the survivor, or else preferably one that is online. */
-  #target(): Target | null {
-    const { survivor } = this.#sides.splits;
-    if (survivor !== null) return this.#sideIn(survivor);
-    const peers = this.#peers;
-    const peer = peers.find(({ host }) => this.#isOnline(host)) ?? peers[0];
-    return peer === undefined || this.#isHosted(peers) ? null : this.#sideIn(peer.generation);
-  }
-
-  /** A server cannot yield, so its side would go on. Our configuration may still list one that has left. */
-  #isHosted(apart: readonly Peer[]): boolean {
-    if (this.#sides.splits.hasServer) return true;
-    const { member, lastSeen } = this.#context.replicas.visible;
-    return membersOf(member.configuration).some(
-      (id) => lastSeen.wasServer(id) && !apart.some(({ host }) => host === hostOf(id)),
-    );
-  }
-
-  #isOnline(host: HostId): boolean {
-    const hasJustMet = this.#context.platform.clock.now() < (this.#metAt.get(host) ?? -Infinity) + onlineMs;
-    return this.#watch?.otherSides.browsers.includes(host) ?? hasJustMet;
   }
 
   /** Returns whether leaving now would take a vote from other members, although nobody can admit this browser. */
   #mustWait({ hosts }: Target): boolean {
     const { replicas, platform } = this.#context;
     const { member, isCopy } = replicas.visible;
-    if (isCopy || hosts.some((host) => this.#isOnline(host))) return false;
+    if (isCopy || hosts.some((host) => this.#choice.isOnline(host))) return false;
     const isOwn = (id: NodeId): boolean => hostOf(id) === platform.database.host;
     const { configuration, isEmpty, appliedIndex, savedCommit } = member;
     // The configuration is not known until the stored log has been applied.
@@ -144,7 +93,7 @@ export class Yielding implements GroupFeature {
    * @throws RaftError NOT_RECOVERABLE, STORAGE_FAILED, or the error that stopped the group
    */
   async begin(isOnlyIfAsked: boolean): Promise<void> {
-    await this.#checkStillAccepted(this.#requireTarget(isOnlyIfAsked).to);
+    await this.#choice.checkStillAccepted(this.#requireTarget(isOnlyIfAsked).to);
     await this.#prepare();
     // A server or a third side may have changed the target during these waits.
     const target = this.#requireTarget(isOnlyIfAsked);
@@ -155,7 +104,7 @@ export class Yielding implements GroupFeature {
   #requireTarget(isOnlyIfAsked: boolean): Target {
     this.#context.replicas.checkOpen();
     const { survivor, split } = this.#sides.splits;
-    const target = isOnlyIfAsked && survivor === null ? null : this.#target();
+    const target = isOnlyIfAsked && survivor === null ? null : this.#choice.target();
     // The side that this host is joining may itself have to yield to a third one.
     if (target !== null && (survivor !== null || this.#pending?.step !== 'switched')) return target;
     if (isOnlyIfAsked && survivor === null) {
@@ -165,29 +114,6 @@ export class Yielding implements GroupFeature {
     const message =
       'no other side is known, a server hosts this one, or it has yielded: check `group.yieldState` first';
     throw new RaftError('NOT_RECOVERABLE', message);
-  }
-
-  /**
-   * Forgets a survivor whose personal link our side has ended since they met, as if they had met afterwards (P49). If
-   * we joined it, we would refuse the owner who has recovered it (P50), and nobody else may be able to end that.
-   * @throws RaftError NOT_RECOVERABLE
-   */
-  async #checkStillAccepted(to: Generation): Promise<void> {
-    if (!this.#keepsRestrictions(this.#sideIn(to)) || (await this.#watch?.recovery.hasEndedLinkOf(to)) !== true) return;
-    this.#sides.splits.forget(to);
-    const message = 'the other side was recovered by a personal link that this side has ended, so it does not survive';
-    const userMessage =
-      'The other version was continued with a personal link that has ended here, so you cannot join it.';
-    throw new RaftError('NOT_RECOVERABLE', message, { userMessage });
-  }
-
-  /**
-   * The restrictions of a side that is rejected, or whose owners restrict the others, are part of the dispute (P56).
-   */
-  #keepsRestrictions({ hosts }: Target): boolean {
-    const { current, splits } = this.#sides;
-    if (splits.survivor === null || splits.rivals.some((rival) => rejects(rival, current))) return false;
-    return !hosts.every((host) => this.#watch?.recovery.distrusts(host));
   }
 
   /** See `Group.cancelYield`. */
@@ -210,7 +136,7 @@ export class Yielding implements GroupFeature {
    * @param hasStore whether it is a member there, as opposed to waiting for admission
    */
   meet({ host, generation }: Peer, hasStore: boolean): boolean {
-    this.#metAt.set(host, this.#context.platform.clock.now());
+    this.#choice.meet(host);
     const pending = this.#pending;
     if (pending?.step !== 'switched') return false;
     const { from, to, hosts } = pending;
@@ -223,7 +149,7 @@ export class Yielding implements GroupFeature {
   onGroupChanged(): void {
     const stored = pendingYield(this.#record);
     if (stored === null || stored.step === 'switched' || !this.#context.replicas.isPrimary()) return;
-    const target = this.#remaining(stored);
+    const target = this.#choice.remaining(stored);
     if (target === null) this.#stepByItself(() => this.#forget());
     else if (stored.step === 'waiting' && !this.#mustWait(target)) this.#resume('met', null);
   }
@@ -278,7 +204,7 @@ export class Yielding implements GroupFeature {
       await this.#prepare();
       await this.#reread();
       const pending = this.#pending;
-      const target = pending && this.#remaining(pending);
+      const target = pending && this.#choice.remaining(pending);
       if (pending === null || target === null || pending.step === 'switched') return;
       const step = this.#mustWait(target) ? 'waiting' : 'switched';
       const { refusedInvites } = pending;
@@ -308,7 +234,7 @@ export class Yielding implements GroupFeature {
     next: Target & Pick<PendingYield, 'step' | 'invite' | 'refusedInvites'>,
   ): Promise<void> {
     const { current, splits } = this.#sides;
-    const keepsRestrictions = this.#keepsRestrictions(next);
+    const keepsRestrictions = this.#choice.keepsRestrictions(next);
     const isSwitch = next.step === 'switched';
     const storeLost = isSwitch && keepsRestrictions ? this.#watch?.recovery.retainLost(forkOf(current, next.to)) : null;
     // Another tab may have overwritten these.
@@ -348,8 +274,6 @@ export class Yielding implements GroupFeature {
     await stored;
   }
 }
-
-const isSame = (one: Generation, other: Generation): boolean => relationOf(one, other) === 'same';
 
 const notYielding = (): RaftError =>
   new RaftError('NOT_RECOVERABLE', 'this browser is not waiting to join another side: check `group.yieldState` first');
