@@ -311,6 +311,26 @@ export const areas: Readonly<Record<string, Area>> = {
     sources: within('src/features/recovery', 'split-watch.ts', 'survivor.ts', 'list-copies.ts'),
     tests: within('test/features/recovery', 'split-watch', 'list-copies', 'split.long'),
   },
+  yielding: {
+    sources: within('src/features/recovery', 'yielding.ts', 'side-choice.ts'),
+    tests: [
+      ...within('test/features/recovery', 'yielding', 'split.long'),
+      ...within('test/features/access-control', 'giving-up', 'refused-recovery'),
+    ],
+  },
+  newcomers: {
+    sources: [
+      ...within('src/member/snapshots', 'newcomers.ts', 'state-sources.ts'),
+      'src/machine/snapshot/withheld-outcomes.ts',
+    ],
+    tests: within(
+      'test',
+      'member/snapshots/newcomer',
+      'member/snapshots/state-sources',
+      'host/newcomers',
+      'machine/withheld',
+    ),
+  },
   'hosting-limits': {
     sources: within('src/server/hosting/groups', 'memory-budget.ts', 'session-exemption.ts', 'size-limit.ts'),
     tests: within('test/server/hosting/groups', 'memory-budget', 'session-exemption', 'size-limit'),
