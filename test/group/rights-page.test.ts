@@ -3,8 +3,7 @@ import { readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { expect, test } from 'vitest';
 import { inspectInvite } from '../../src/index.ts';
-import { defineMachine } from '../../src/machine/define/reducer.ts';
-import type { PeopleMachine } from '../../src/machine/define/reducer.ts';
+import { defineMachine, type PeopleMachine } from '../../src/machine/define/reducer.ts';
 import type { PersonId } from '../../src/ids.ts';
 import { Groups } from './groups.ts';
 

@@ -1,5 +1,6 @@
 /** One definition of a machine in development mode, from the moment that its module has run until the next edit. */
-import { isExhaustion, reasonOf } from '../../machine/log/committed-command.ts';
+import { isExhaustion } from '../../machine/environment/local-failures.ts';
+import { reasonOf } from '../../machine/log/committed-command.ts';
 import {
   type ApplyContext,
   type CommandResult,

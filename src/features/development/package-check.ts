@@ -3,7 +3,7 @@
  * it has the group's region. So the check looks at who calls the built-in functions that these packages depend on.
  */
 import { cachingPackages, cachingRefusal } from '../../machine/environment/caching-packages.ts';
-import { ownerOf, replace } from '../../machine/environment/pinning.ts';
+import { ownerOf, replace } from '../../machine/environment/replacements.ts';
 
 /** Reading a stack is slow, so these limit how many other callers are examined. */
 const maxCallsPerCommand = 50;

@@ -1,6 +1,7 @@
 /** A machine instance that replicates a journal of commands, and derives its state from it with the newest code. */
 import type { RaftError } from '../../errors.ts';
-import { isExhaustion, reasonOf } from '../../machine/log/committed-command.ts';
+import { isExhaustion } from '../../machine/environment/local-failures.ts';
+import { reasonOf } from '../../machine/log/committed-command.ts';
 import { type ApplyContext, type CommandResult, copyContext, type DueSource } from '../../machine/machine.ts';
 import { currentSeal, withSeal } from '../../machine/environment/rules-scope.ts';
 import { Schedule } from '../../machine/apply/schedule.ts';

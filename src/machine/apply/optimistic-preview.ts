@@ -4,7 +4,8 @@
 import { RaftError } from '../../errors.ts';
 import { ByteWrite } from '../environment/byte-guard.ts';
 import { convertPayload } from '../define/command-conversion.ts';
-import { isExhaustion, rejectionOf } from '../log/committed-command.ts';
+import { isExhaustion, isPinFailure } from '../environment/local-failures.ts';
+import { rejectionOf } from '../log/committed-command.ts';
 import { bodyAt, decodePayload } from '../log/log-command.ts';
 import type { Random } from '../../core/random.ts';
 import {
@@ -15,7 +16,6 @@ import {
   type MachineInstance,
   randomAt,
 } from '../machine.ts';
-import { isPinFailure } from '../environment/pinning.ts';
 import { asPrediction, withSeal } from '../environment/rules-scope.ts';
 import type { Seal } from '../environment/seal.ts';
 

@@ -4,9 +4,9 @@
  */
 import { crc32c } from '../../encoding/crc32c.ts';
 import { RaftError } from '../../errors.ts';
-import { isExhaustion, reasonOf } from '../log/committed-command.ts';
+import { isExhaustion, isPinFailure } from '../environment/local-failures.ts';
+import { reasonOf } from '../log/committed-command.ts';
 import type { ApplyContext, Due, DueSource, MachineInstance, NextDue } from '../machine.ts';
-import { isPinFailure } from '../environment/pinning.ts';
 
 /** Consecutive due commands, none of which was due later than the first. This is replicated state. */
 export interface Streak {

@@ -5,7 +5,8 @@
  */
 import type { RaftError } from '../../errors.ts';
 import type { PersonId } from '../../ids.ts';
-import { isExhaustion, reasonOf } from '../log/committed-command.ts';
+import { isExhaustion } from '../environment/local-failures.ts';
+import { reasonOf } from '../log/committed-command.ts';
 import { previousRequired } from '../apply/group-version.ts';
 import { type ApplyContext, copyContext, type MachineDefinition } from '../machine.ts';
 import { asTrial } from '../environment/pinning.ts';

@@ -19,7 +19,7 @@ import { encode } from '../../encoding/msgpack.ts';
 import type { RaftError } from '../../errors.ts';
 import { guardBytes, repaired, transferCount } from '../environment/byte-guard.ts';
 import { chain, type Conversion, toConversion } from './command-conversion.ts';
-import { isExhaustion } from '../log/committed-command.ts';
+import { isExhaustion } from '../environment/local-failures.ts';
 import { migrationFailed, releaseRequired } from '../apply/group-version.ts';
 import { checkExpandedSize, checkSchemaInput, maxCommandBytes } from '../data/expanded-size.ts';
 import { runCommand, runMigration } from '../environment/guarded-rules.ts';

@@ -9,8 +9,9 @@
 import { recognizeAcrossCopies } from '../../copies.ts';
 import { isTable, readingRows, Table } from '../../encoding/immutable-sorted-map.ts';
 import { guardBytes } from './byte-guard.ts';
-import { isExhaustion } from '../log/committed-command.ts';
-import { asTrial, isPinFailure, replace } from './pinning.ts';
+import { isExhaustion, isPinFailure } from './local-failures.ts';
+import { asTrial } from './pinning.ts';
+import { replace } from './replacements.ts';
 import { holdsTables, isCanonical, isDate, withParts } from '../data/plain-data.ts';
 import { asPrediction } from './rules-scope.ts';
 

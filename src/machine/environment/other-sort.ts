@@ -2,7 +2,7 @@
  * Sorts as another engine might. The standard fixes the result of a sort only for a consistent comparator, and leaves
  * the order of the comparisons to the engine.
  */
-import { replace } from './pinning.ts';
+import { replace } from './replacements.ts';
 
 type Compare = (one: unknown, other: unknown) => number;
 type List = Record<number, unknown> & { readonly length: number };

@@ -4,11 +4,12 @@
  */
 /* oxlint-disable no-restricted-globals, no-restricted-properties -- this file replaces the clock and `Math.random` */
 import { type Random, seededRandom } from '../../core/random.ts';
-import { RaftError } from '../../errors.ts';
 import { type ApplyContext, type MachineDefinition, randomSeedAt } from '../machine.ts';
 import { taggedRelease } from '../releases/fingerprint.ts';
 import { currentSeal } from './rules-scope.ts';
 import { sealedSources } from './sealed-sources.ts';
+import { isPinFailure } from './local-failures.ts';
+import { ownerOf, redefine, replace } from './replacements.ts';
 
 /** Read only on demand, because a prediction that reads `wallTime` must be computed again at the commit. */
 type Source = Pick<ApplyContext, 'index' | 'term' | 'wallTime'>;
@@ -16,15 +17,6 @@ type Source = Pick<ApplyContext, 'index' | 'term' | 'wallTime'>;
 let current: { readonly source: Source; random?: Random } | null = null;
 /** Counts the readings of the pinned clock and random numbers. */
 let readings = 0;
-/** Registered, because another copy of Flotilla may have defined the machine. */
-const failureMark = Symbol.for('flotilla.pinFailure');
-
-/** Returns the error of a member that cannot give the rules their environment. It must halt, because others can. */
-export const pinFailure = (message: string): RaftError =>
-  Object.defineProperty(new RaftError('MACHINE_EXHAUSTED', message), failureMark, { value: true });
-
-/** Returns whether `cause` comes from `pinFailure`. */
-export const isPinFailure = (cause: unknown): cause is RaftError => cause instanceof RaftError && failureMark in cause;
 
 // A package can keep a replacement beyond the call, so each one falls back to the global.
 function now(): number {
@@ -70,41 +62,6 @@ function pinnedDateOf(Original: DateConstructor): DateConstructor {
   });
   pinnedDates.set(Original, Pinned);
   return Pinned;
-}
-
-/**
- * Replaces a property of a built-in object, and returns the function that restores it.
- * @throws RaftError MACHINE_EXHAUSTED if the object is frozen
- */
-export function replace(owner: object, name: string, value: unknown): () => void {
-  const before = Reflect.getOwnPropertyDescriptor(owner, name);
-  if (before?.writable === true) {
-    // An assignment is faster than a definition, and `utc` replaces about 40 properties for each command.
-    const fields = owner as Record<string, unknown>;
-    fields[name] = value;
-    return () => void (fields[name] = before.value);
-  }
-  return redefine(owner, name, { value, writable: true }, before);
-}
-
-function redefine(
-  owner: object,
-  name: string,
-  property: PropertyDescriptor,
-  before = Reflect.getOwnPropertyDescriptor(owner, name),
-): () => void {
-  if (!Reflect.defineProperty(owner, name, { ...property, configurable: before?.configurable ?? true }))
-    throw pinFailure(
-      'the rules cannot run where `Date`, `Math` or another built-in object is frozen: do not freeze them',
-    );
-  return () => (before ? Reflect.defineProperty(owner, name, before) : Reflect.deleteProperty(owner, name));
-}
-
-/** Returns the object from which `start` inherits a property. Fake timers can make `Date` a subclass. */
-export function ownerOf(start: object, name: string): object {
-  let owner: object | null = start;
-  while (owner !== null && !Object.hasOwn(owner, name)) owner = Reflect.getPrototypeOf(owner);
-  return owner ?? start;
 }
 
 /** The `Date` that packages have seen when they loaded. */

@@ -5,9 +5,10 @@
  */
 /* oxlint-disable no-restricted-globals -- this file replaces `Date` */
 import type { RaftError } from '../../errors.ts';
-import { isExhaustion } from '../log/committed-command.ts';
+import { isExhaustion, pinFailure } from './local-failures.ts';
 import { isHostRegion } from './host-region.ts';
-import { ownerOf, pinFailure, replace, replaceDate } from './pinning.ts';
+import { ownerOf, replace } from './replacements.ts';
+import { replaceDate } from './pinning.ts';
 import { dateArguments, localDateMethods, parseInZone } from './regional-date.ts';
 import { type Defaults, intlArguments, intlServices, isSupported, localeMethods } from './regional-intl.ts';
 import type { GroupRegion } from './seal.ts';

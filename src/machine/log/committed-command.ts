@@ -136,18 +136,3 @@ export function readRejection(value: Uint8Array): Extract<CommandOutcome<never>,
 
 /** Returns whether a stored reason is one of Flotilla's own, which quote nothing. */
 export const isFixedReason = (reason: string): boolean => fixedReasons.some(([, text]) => text === reason);
-
-/**
- * Matches the error messages of V8, SpiderMonkey and JavaScriptCore for stack overflow and for running out of memory.
- */
-const exhaustion =
-  /call stack|too much recursion|too many arguments|arguments array|out of memory|allocation failed|allocation size overflow|invalid string length/i;
-
-/**
- * Returns whether `cause` means that the JavaScript engine ran out of stack or memory. Such an error must not reject
- * the command, because the same command may succeed on a member with more resources.
- */
-export function isExhaustion(cause: unknown): boolean {
-  const isEngineError = cause instanceof RangeError || (cause instanceof Error && cause.name === 'InternalError');
-  return isEngineError && exhaustion.test(cause.message);
-}
