@@ -3,9 +3,9 @@ import type { NodeId } from '../src/core/types.ts';
 import { hostRegion } from '../src/machine/environment/host-region.ts';
 import { CommandContext } from '../src/machine/machine.ts';
 import { defineMachine } from '../src/machine/define/reducer.ts';
-import { withSeal } from '../src/machine/environment/rules-scope.ts';
 import type { Seal } from '../src/machine/environment/seal.ts';
 import { type Measure, timed } from './measure.ts';
+import { runRules } from '../src/machine/environment/run-rules.ts';
 
 /** Short enough that other processes interrupt few rounds. */
 const roundMs = 0.5;
@@ -23,7 +23,7 @@ function commandsUnder(seal: Seal | null): () => void {
   return () => {
     const time = Date.UTC(2030, 0) + ++index * 1000;
     const context = new CommandContext({ index, term: 1 }, time, time, 'member' as NodeId, 1);
-    withSeal(seal, () => instance.apply(body, context));
+    runRules({ seal }, () => instance.apply(body, context));
   };
 }
 

@@ -2,9 +2,9 @@
 import { hostRegion } from '../../src/machine/environment/host-region.ts';
 import { withPins } from '../../src/machine/environment/pinning.ts';
 import { withGroupRegion } from '../../src/machine/environment/region.ts';
-import { withSeal } from '../../src/machine/environment/rules-scope.ts';
 import type { GroupRegion } from '../../src/machine/environment/seal.ts';
 import { probe } from '../../test/machine/region-probes.ts';
+import { runRules } from '../../src/machine/environment/run-rules.ts';
 
 declare const Temporal: { Now: { zonedDateTimeISO(): object } };
 
@@ -14,7 +14,7 @@ export function clocksAt(wallTime: number, region: GroupRegion): unknown[] {
     new Intl.DateTimeFormat('en-US', { timeStyle: 'short', hour12: false }).format(),
     JSON.stringify(Temporal.Now.zonedDateTimeISO()),
   ];
-  return withSeal({ ...region, seed: [1, 2], options: null, index: 0, version: 1 }, () =>
+  return runRules({ seal: { ...region, seed: [1, 2], options: null, index: 0, version: 1 } }, () =>
     withPins({ index: 1, term: 1, wallTime }, () => withGroupRegion(region, read)),
   );
 }

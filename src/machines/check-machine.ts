@@ -11,12 +11,11 @@ import { dueContext, duePayload, dueSession } from '../machine/log/due-entries.t
 import { encodeCommand, encodeLogCommand, maxElapsedMs, sessionId } from '../machine/log/log-command.ts';
 import { validateMachine, type ApplyContext, type LogPosition, type MachineDefinition } from '../machine/machine.ts';
 import { identityHint, letTimePass, nondeterminismHint } from '../nondeterminism.ts';
-import { decodeAt } from '../machine/environment/pinning.ts';
+import { decodeAt } from '../machine/log/committed-command.ts';
 import { NotPlain } from '../machine/data/plain-data.ts';
 import { differenceOf } from '../machine/data/plain-difference.ts';
 import type { ReducerMachine } from '../machine/define/reducer.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
-import { withSeal } from '../machine/environment/rules-scope.ts';
 import { testSeal } from '../machine/environment/test-seal.ts';
 import {
   checksumOf,
@@ -32,6 +31,7 @@ import {
 import { findDateDependence } from './date-dependence.ts';
 import { findEnvironmentDependences } from './environment-dependence.ts';
 import { callFirst, FirstCalls } from './first-calls.ts';
+import { runRules } from '../machine/environment/run-rules.ts';
 
 /**
  * The kind of problem that `checkMachine` found.
@@ -124,7 +124,7 @@ export function checkMachine<State, Command, Result>(
 ): MachineReport {
   validateMachine(machine, 'machine');
   aHistory(commands, 'commands');
-  return withSeal(testSeal(machine), () => checkAll(machine, commands));
+  return runRules({ seal: testSeal(machine) }, () => checkAll(machine, commands));
 }
 
 function checkAll<State, Command, Result>(

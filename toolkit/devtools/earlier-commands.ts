@@ -6,9 +6,9 @@ import { RaftError } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
 import { type CommittedCommand, reasonOf } from '../../src/machine/log/committed-command.ts';
 import { CommandContext, type MachineDefinition, type MachineInstance } from '../../src/machine/machine.ts';
-import { withSeal } from '../../src/machine/environment/rules-scope.ts';
 import { type Seal, sealAt } from '../../src/machine/environment/seal.ts';
 import { diffStates } from './state-diff.ts';
+import { runRules } from '../../src/machine/environment/run-rules.ts';
 
 export type AnyGroup = Group<unknown, unknown, unknown>;
 type AnyCommand = CommittedCommand<unknown, unknown>;
@@ -72,7 +72,7 @@ async function replay(
     instance ??= machine.create((version = recorded.version)).fork?.();
     if (instance === undefined || signal.aborted) return [];
     const running = instance;
-    const step = withSeal(sealAt(seal, recorded.index), (): SeenCommand => {
+    const step = runRules({ seal: sealAt(seal, recorded.index) }, (): SeenCommand => {
       if (recorded.version > version) running.upgrade((version = recorded.version));
       const before = running.state;
       // Only edited code can accept a command that was rejected.

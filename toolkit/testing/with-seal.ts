@@ -1,7 +1,7 @@
 /** Lets a unit test call a reducer as a sealed group does. */
 import { flag, integerInRange, object, oneOf, orNull, text, validateFunction, validator } from '../../src/arguments.ts';
-import { withSeal as inScope } from '../../src/machine/environment/rules-scope.ts';
 import type { RunOptions, Seal } from '../../src/machine/environment/seal.ts';
+import { runRules } from '../../src/machine/environment/run-rules.ts';
 
 const validateOptions = object<RunOptions>({ pinned: flag, region: oneOf('group', 'utc', 'own') }, 'pinned', 'region');
 
@@ -25,5 +25,5 @@ const validateSeal = orNull(object<Seal>(validators, 'timeZone', 'locale', 'seed
  * @throws RaftError INVALID_ARGUMENT; or whatever `action` throws
  */
 export function withSeal<Value>(seal: Seal | null, action: () => Value): Value {
-  return inScope(validateSeal(seal, 'seal'), validateFunction(action, 'action'));
+  return runRules({ seal: validateSeal(seal, 'seal') }, validateFunction(action, 'action'));
 }

@@ -3,11 +3,12 @@ import type { RaftError } from '../../errors.ts';
 import { isExhaustion } from '../../machine/environment/local-failures.ts';
 import { reasonOf } from '../../machine/log/committed-command.ts';
 import { type ApplyContext, type CommandResult, copyContext, type DueSource } from '../../machine/machine.ts';
-import { currentSeal, withSeal } from '../../machine/environment/rules-scope.ts';
+import { currentSeal } from '../../machine/environment/rules-scope.ts';
 import { Schedule } from '../../machine/apply/schedule.ts';
 import type { Seal } from '../../machine/environment/seal.ts';
 import type { AnyInstance, Edition } from './edition.ts';
 import { append, type Journal, sectionsOf, type Step, stepsOf } from './journal.ts';
+import { runRules } from '../../machine/environment/run-rules.ts';
 
 /** The length of a journal from which a replay is slow enough for a warning. */
 const longJournal = 100_000;
@@ -86,7 +87,7 @@ export class ReplayingInstance implements AnyInstance {
         seal = step.seal;
         reschedule(derived);
       } else {
-        withSeal(seal, () => this.#replayStep(derived, step));
+        runRules({ seal }, () => this.#replayStep(derived, step));
       }
     }
     return derived;

@@ -3,10 +3,10 @@ import type { AnyMachine } from '../../host/feature.ts';
 import { upgradeRequired } from '../../machine/apply/group-version.ts';
 import type { MachineInstance } from '../../machine/machine.ts';
 import { taggedRelease } from '../../machine/releases/fingerprint.ts';
-import { withSeal } from '../../machine/environment/rules-scope.ts';
 import type { Seal } from '../../machine/environment/seal.ts';
 import { StateReader } from '../../machine/snapshot/state-chunks.ts';
 import type { HistoryRecord } from '../../storage/history-store.ts';
+import { runRules } from '../../machine/environment/run-rules.ts';
 
 export interface StoredSections extends Pick<HistoryRecord, 'version' | 'form'> {
   /** The group's present seal, under which an earlier state is migrated. */
@@ -22,12 +22,12 @@ async function restore(
   if (required > machine.version) throw upgradeRequired(required, machine.version);
   const restorer = machine.restorer(version, form);
   for await (const section of sections) restorer.add(section);
-  return withSeal(seal, () => restorer.end());
+  return runRules({ seal }, () => restorer.end());
 }
 
 export async function readMigrated(machine: AnyMachine, stored: StoredSections): Promise<unknown> {
   const instance = await restore(machine, stored);
-  return withSeal(stored.seal, () => {
+  return runRules({ seal: stored.seal }, () => {
     if (instance.stateError) throw instance.stateError;
     return instance.state;
   });

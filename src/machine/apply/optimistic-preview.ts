@@ -16,8 +16,8 @@ import {
   type MachineInstance,
   randomAt,
 } from '../machine.ts';
-import { asPrediction, withSeal } from '../environment/rules-scope.ts';
 import type { Seal } from '../environment/seal.ts';
+import { runRules } from '../environment/run-rules.ts';
 
 export interface PreviewedCommand {
   /** Null if the machine could not run the command. */
@@ -66,7 +66,7 @@ export class OptimisticPreview<State> {
   }
 
   get state(): State {
-    return withSeal(this.seal, () => this.#instance.state);
+    return runRules({ seal: this.seal }, () => this.#instance.state);
   }
 
   /**
@@ -75,7 +75,7 @@ export class OptimisticPreview<State> {
    * @param isClockDoubtful whether `wallTime` may be far off, so that a rejection that has read it predicts nothing
    */
   apply(bytes: Uint8Array, position: LogPosition, isClockDoubtful = false): PreviewedCommand {
-    return withSeal(this.seal, () => asPrediction(() => this.#apply(bytes, position, isClockDoubtful)));
+    return runRules({ seal: this.seal, isPrediction: true }, () => this.#apply(bytes, position, isClockDoubtful));
   }
 
   #apply(bytes: Uint8Array, position: LogPosition, isClockDoubtful: boolean): PreviewedCommand {
@@ -147,7 +147,7 @@ export class OptimisticPreview<State> {
 
   #upgradeTo(version: number): boolean {
     try {
-      withSeal(this.seal, () => asPrediction(() => this.#instance.upgrade(version)));
+      runRules({ seal: this.seal, isPrediction: true }, () => this.#instance.upgrade(version));
     } catch {
       return false;
     }

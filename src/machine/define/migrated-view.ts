@@ -1,7 +1,7 @@
 /** The state that new code shows while its group still runs an earlier machine version. */
 import type { RaftError } from '../../errors.ts';
 import { migrationFailed } from '../apply/group-version.ts';
-import { asPrediction } from '../environment/rules-scope.ts';
+import { runRules } from '../environment/run-rules.ts';
 
 /** The newest version of a machine, as far as a view needs it. */
 interface Newest<State> {
@@ -27,7 +27,7 @@ export function viewOf<State>(
 ): MigratedView<State> {
   if (last.of === of) return last;
   try {
-    const state = asPrediction(() => newest.migrate(of, form));
+    const state = runRules({ isPrediction: true }, () => newest.migrate(of, form));
     if (state === undefined) throw new Error('`migrate` returned no state');
     return { of, state, error: null };
   } catch (cause) {

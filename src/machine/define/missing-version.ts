@@ -9,9 +9,9 @@ import { isExhaustion } from '../environment/local-failures.ts';
 import { reasonOf } from '../log/committed-command.ts';
 import { previousRequired } from '../apply/group-version.ts';
 import { type ApplyContext, copyContext, type MachineDefinition } from '../machine.ts';
-import { asTrial } from '../environment/pinning.ts';
 import { decodeBounded } from '../data/plain-data.ts';
 import { differenceOf } from '../data/plain-difference.ts';
+import { runRules } from '../environment/run-rules.ts';
 
 /** The reducer that applies the commands of a missing version. */
 interface Successor extends Pick<MachineDefinition<unknown, unknown, unknown>, 'version' | 'decode' | 'conversion'> {
@@ -74,7 +74,7 @@ export class MissingVersion {
 /** Returns the result of `run`, or null if it throws. */
 function attempt<Value>(run: () => Value): Value | null {
   try {
-    return asTrial(run);
+    return runRules({ isTrial: true }, run);
   } catch (cause) {
     if (isExhaustion(cause)) throw cause;
     return null;

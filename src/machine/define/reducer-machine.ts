@@ -17,7 +17,7 @@ import {
 import { recognizeAcrossCopies, registerClass } from '../../copies.ts';
 import { encode } from '../../encoding/msgpack.ts';
 import type { RaftError } from '../../errors.ts';
-import { guardBytes, repaired, transferCount } from '../environment/byte-guard.ts';
+import { repaired, transferCount } from '../environment/byte-guard.ts';
 import { chain, type Conversion, toConversion } from './command-conversion.ts';
 import { isExhaustion } from '../environment/local-failures.ts';
 import { migrationFailed, releaseRequired } from '../apply/group-version.ts';
@@ -39,7 +39,6 @@ import {
 import type { AnyOptions, Applied, MergedBranch, ReducerMachine } from './machine-options.ts';
 import { type MigratedView, viewOf } from './migrated-view.ts';
 import { MissingVersion } from './missing-version.ts';
-import { withInheritedPins, withPins } from '../environment/pinning.ts';
 import {
   canonical,
   canonicalInitial,
@@ -49,14 +48,15 @@ import {
   encodeBounded,
   sizeOf,
 } from '../data/plain-data.ts';
-import { assertRegionAvailable, utcRegion, withGroupRegion, withRegion } from '../environment/region.ts';
+import { assertRegionAvailable, utcRegion } from '../environment/region.ts';
 import { isEmptyTag, isFingerprint, type ReleaseClaim, taggedRelease } from '../releases/fingerprint.ts';
-import { asRules, currentSeal, optionsOf, type ScopedRules } from '../environment/rules-scope.ts';
+import { currentSeal, optionsOf, type ScopedRules } from '../environment/rules-scope.ts';
 import { encodeDue } from '../apply/schedule.ts';
 import { type GroupRegion, type RunOptions, sealedOptions } from '../environment/seal.ts';
 import { sectionsOf, StateReader } from '../snapshot/state-chunks.ts';
 import { type DigestWork, StateHasher } from '../snapshot/state-digest.ts';
 import { checkAtSender, validateSchema, parse, parseUnchanged } from './schema.ts';
+import { runRules } from '../environment/run-rules.ts';
 
 const noData = new Uint8Array(0);
 
@@ -68,7 +68,7 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
   readonly hasDue: MachineDefinition<State, Command, Result>['hasDue'];
   readonly #options: AnyOptions<State, Command, Result>;
   readonly #previous: Reducer<unknown, unknown, unknown> | null;
-  readonly #rules: ScopedRules;
+  readonly scope: ScopedRules;
   /**
    * Makes the output of this version's code canonical. It accepts the tables of another copy of Flotilla only if the
    * definition itself mixes copies. Releases before 0.5 refuse such a definition, and in any other machine reject a
@@ -111,7 +111,7 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
     this.name = name;
     this.version = version;
     this.#options = options;
-    this.#rules = scopedRules(version, options);
+    this.scope = scopedRules(version, options);
     this.#previous = previous === undefined ? null : Reducer.adopt(previous);
     const mixesCopies = isAdopted || this.#previous?.canonical === canonicalMixed;
     const accepted = mixesCopies ? null : tryCanonical(initial);
@@ -132,23 +132,23 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
 
   get may(): May<State, Command> | undefined {
     const { may } = this.#options;
-    return typeof may === 'function' ? (...given) => this.inRegion(() => may(...given)) : may;
+    return typeof may === 'function' ? (...given) => this.#run(() => may(...given)) : may;
   }
 
   apply(state: State, command: Command, context: ApplyContext): Applied<State, Result> {
-    const apply = (): Applied<State, Result> => this.inRegion(() => this.#options.apply(state, command, context));
     // A test can call the reducer outside any group, and without a context or with a part of one.
-    const { pinned } = currentSeal() === undefined ? this.#rules.sealed : optionsOf(this.#rules);
-    return pinned && 'wallTime' in Object(context) ? withPins(context, apply) : apply();
+    const { pinned } = currentSeal() === undefined ? this.scope.sealed : optionsOf(this.scope);
+    const pins = { entry: context, pinning: pinned && 'wallTime' in Object(context) ? 'own' : 'none' } as const;
+    return runRules({ pins, rules: this.scope }, () => this.#options.apply(state, command, context));
   }
 
   get isUtc(): boolean {
     return this.#options.utc === true;
   }
 
-  /** Runs code of this version in its time zone and locale. The action must not run the code of another version. */
-  inRegion<Value>(action: () => Value): Value {
-    return asRules(this.#rules, action, enterRegion);
+  /** Runs code of this version. The action must not run the code of another version. */
+  #run<Value>(action: () => Value): Value {
+    return runRules({ rules: this.scope }, action);
   }
 
   get pinsEarlier(): boolean {
@@ -156,18 +156,18 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
   }
 
   get #isPinned(): boolean {
-    return optionsOf(this.#rules).pinned;
+    return optionsOf(this.scope).pinned;
   }
 
   regionOf(version: number): GroupRegion | null {
-    const { region } = optionsOf(this.forProposals(version).#rules);
+    const { region } = optionsOf(this.forProposals(version).scope);
     const source = { group: currentSeal(), utc: utcRegion, own: null }[region];
     return source ? { timeZone: source.timeZone, locale: source.locale } : null;
   }
 
   sealedOptionsOf(version: number): RunOptions | null {
     const machine = this.forProposals(version);
-    return machine.version === version ? machine.#rules.sealed : null;
+    return machine.version === version ? machine.scope.sealed : null;
   }
 
   pinningOf(version: number): Pinning {
@@ -191,11 +191,11 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
   }
 
   dueIn(state: State, version: number): Due<Uint8Array> | null {
-    const due = this.inRegion(() => guardBytes(state, (intact) => this.#options.due?.(intact, version)));
-    const encoded = (): Due<Uint8Array> | null =>
-      encodeDue<unknown>(due, (command) => this.#encodeValid(this.#parse(command)));
+    const due = runRules({ rules: this.scope, state }, (intact) => this.#options.due?.(intact, version));
+    if (due === null || due === undefined) return null;
     // Every member runs the schema on this command before it has an entry, so the clock shows its due time.
-    return due && this.#isPinned ? withPins({ index: 0, term: 0, wallTime: due.at }, encoded) : encoded();
+    const pins = { entry: { index: 0, term: 0, wallTime: due.at }, pinning: this.#isPinned ? 'own' : 'none' } as const;
+    return runRules({ pins }, () => encodeDue<unknown>(due, (command) => this.#encodeValid(this.#parse(command))));
   }
 
   validate(command: unknown): Command {
@@ -206,7 +206,7 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
   #parse(command: unknown): Command {
     const { command: schema } = this.#options;
     if (schema === undefined) return command as Command;
-    return this.inRegion(() => {
+    return this.#run(() => {
       const parsed = parse(schema, command);
       // Every member validates the schema's output again when it applies the command. Fail now, at the proposer, if
       // that would change it.
@@ -232,7 +232,7 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
     if (machine !== this) return machine.decode(body) as Command;
     const { command: schema } = this.#options;
     const command = decodeBounded(body);
-    return schema === undefined ? (command as Command) : this.inRegion(() => parseUnchanged(schema, command));
+    return schema === undefined ? (command as Command) : this.#run(() => parseUnchanged(schema, command));
   }
 
   decodeResult(value: Uint8Array): Result {
@@ -288,7 +288,7 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
   }
 
   #conversionWith(convert: (command: unknown, version: number) => unknown, version: number): Conversion {
-    return toConversion<unknown>((...given) => this.inRegion(() => convert(...given)), version);
+    return toConversion<unknown>((...given) => this.#run(() => convert(...given)), version);
   }
 
   /**
@@ -306,7 +306,7 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
     const { command: schema } = target.#options;
     if (own.migrateCommand !== undefined || own.revertCommand !== undefined) return null;
     if (own.apply !== earlier.apply && (own.command === undefined || earlier.command === undefined)) return null;
-    return (command) => (schema === undefined ? command : target.inRegion(() => parseUnchanged(schema, command)));
+    return (command) => (schema === undefined ? command : target.#run(() => parseUnchanged(schema, command)));
   }
 
   /** Migrates a state from version `from` to this version, through each version in between. */
@@ -317,7 +317,7 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
       return this.migrate(previous.migrate(state, from), previous.version);
     if (this.#options.migrate === undefined) return state as State;
     const migrate = (intact: unknown): State => this.#options.migrate?.(intact, from) as State;
-    return this.inRegion(() => runMigration(this, state, migrate) as State);
+    return this.#run(() => runMigration(this, state, migrate) as State);
   }
 
   create(version: number): ReducerInstance<State, Command, Result> {
@@ -348,12 +348,6 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
       },
     };
   }
-}
-
-function enterRegion<Value>({ region }: RunOptions, action: () => Value): Value {
-  if (region === 'utc') return withRegion(utcRegion, action);
-  const seal = currentSeal();
-  return region === 'group' && seal ? withGroupRegion(seal, action) : action();
 }
 
 function scopedRules(version: number, options: Pick<AnyOptions<never, never, never>, 'pinned' | 'utc'>): ScopedRules {
@@ -417,11 +411,9 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   }
 
   apply(body: Uint8Array, context: ApplyContext): CommandResult<Result> {
-    const pinning = this.#newest.pinningOf(this.form);
-    const apply = (): CommandResult<Result> => this.#running.inRegion(() => this.#applyChecked(body, context));
-    if (pinning === 'none') return apply();
-    if (pinning === 'own') return withPins(context, apply);
-    return withInheritedPins(context, apply, () => this.fork().#apply(body, copyContext(context)));
+    const trial = (): unknown => this.fork().#apply(body, copyContext(context));
+    const pins = { entry: context, pinning: this.#newest.pinningOf(this.form), trial };
+    return runRules({ pins, rules: this.#running.scope }, () => this.#applyChecked(body, context));
   }
 
   #applyChecked(body: Uint8Array, context: ApplyContext): CommandResult<Result> {

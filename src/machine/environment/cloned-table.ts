@@ -8,12 +8,10 @@
  */
 import { recognizeAcrossCopies } from '../../copies.ts';
 import { isTable, readingRows, Table } from '../../encoding/immutable-sorted-map.ts';
-import { guardBytes } from './byte-guard.ts';
 import { isExhaustion, isPinFailure } from './local-failures.ts';
-import { asTrial } from './pinning.ts';
 import { replace } from './replacements.ts';
 import { holdsTables, isCanonical, isDate, withParts } from '../data/plain-data.ts';
-import { asPrediction } from './rules-scope.ts';
+import { runRules } from './run-rules.ts';
 
 /** The only field of a marked table that a clone retains. Its value is `'json'` if the entries are retained too. */
 const mark = 'flotilla: a table';
@@ -160,7 +158,7 @@ export function refuseClonedTables<State, Command>(
   };
   let path: string | null = null;
   try {
-    const applied = asPrediction(() => asTrial(() => guardBytes(state, trial)));
+    const applied = runRules({ isPrediction: true, isTrial: true, state }, trial);
     path = pathOfClone(applied.state, 'state', false) ?? pathOfClone(applied.result, 'result', true);
   } catch (cause) {
     // These must halt the member, because the others reach a verdict.

@@ -3,15 +3,17 @@
  * cannot: that the code writes to no byte array of the state (C37), and loses no table in a copy (C38).
  */
 import { jsonConversions } from '../../encoding/immutable-sorted-map.ts';
-import { guardBytes, repaired } from './byte-guard.ts';
+import { repaired } from './byte-guard.ts';
 import { outerTablesOf, refuseClonedTables, replacesTable, withTableHint } from './cloned-table.ts';
 import { type ApplyContext, checkPermission, copyContext, type May } from '../machine.ts';
 import type { Applied } from '../define/machine-options.ts';
 import { type canonical, holdsTables } from '../data/plain-data.ts';
-import { currentSeal } from './rules-scope.ts';
+import { currentSeal, type ScopedRules } from './rules-scope.ts';
+import { runRules } from './run-rules.ts';
 
 /** One version of a reducer. */
 interface Rules {
+  readonly scope: ScopedRules;
   readonly initial: unknown;
   readonly definedBy: object;
   readonly may: May<unknown, unknown> | undefined;
@@ -38,7 +40,7 @@ export function runCommand(
   const checksTables = (): boolean =>
     !!currentSeal() && (holdsTables(before) || holdsTables(rules.initial) || outerTablesOf(command).length > 0);
   try {
-    const applied = guardBytes(before, (intact) => {
+    const applied = runRules({ rules: rules.scope, state: before }, (intact) => {
       command = rules.decode(body);
       checkPermission(rules.may, intact, command, context);
       return rules.apply(intact, command, context);
@@ -60,12 +62,14 @@ export function runCommand(
 
 /** @throws Error if the migration fails */
 export function runMigration(
-  rules: { canonical(state: unknown): unknown },
+  rules: { readonly scope: ScopedRules; canonical(state: unknown): unknown },
   before: unknown,
   migrate: (state: unknown) => unknown,
 ): unknown {
-  const state = rules.canonical(guardBytes(before, migrate));
-  if (holdsTables(before) && currentSeal())
-    refuseClonedTables(before, null, (marked) => ({ state: migrate(marked), result: null }));
+  const state = rules.canonical(runRules({ rules: rules.scope, state: before }, migrate));
+  if (holdsTables(before) && currentSeal()) {
+    const trial = (marked: unknown): unknown => runRules({ rules: rules.scope }, () => migrate(marked));
+    refuseClonedTables(before, null, (marked) => ({ state: trial(marked), result: null }));
+  }
   return state;
 }

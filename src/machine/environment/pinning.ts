@@ -4,17 +4,16 @@
  */
 /* oxlint-disable no-restricted-globals, no-restricted-properties -- this file replaces the clock and `Math.random` */
 import { type Random, seededRandom } from '../../core/random.ts';
-import { type ApplyContext, type MachineDefinition, randomSeedAt } from '../machine.ts';
-import { taggedRelease } from '../releases/fingerprint.ts';
+import { type ApplyContext, randomSeedAt } from '../machine.ts';
 import { currentSeal } from './rules-scope.ts';
 import { sealedSources } from './sealed-sources.ts';
 import { isPinFailure } from './local-failures.ts';
 import { ownerOf, redefine, replace } from './replacements.ts';
 
 /** Read only on demand, because a prediction that reads `wallTime` must be computed again at the commit. */
-type Source = Pick<ApplyContext, 'index' | 'term' | 'wallTime'>;
+export type PinSource = Pick<ApplyContext, 'index' | 'term' | 'wallTime'>;
 
-let current: { readonly source: Source; random?: Random } | null = null;
+let current: { readonly source: PinSource; random?: Random } | null = null;
 /** Counts the readings of the pinned clock and random numbers. */
 let readings = 0;
 
@@ -29,7 +28,7 @@ function now(): number {
  * Returns a stream of its own, so that a package's draws do not move `context.random`. Under a seal, it does not depend
  * on the entry's time, which no prediction can know.
  */
-function streamOf(source: Source): Random {
+function streamOf(source: PinSource): Random {
   const seal = currentSeal();
   if (seal) return seededRandom(...randomSeedAt(source.index, source.term, seal).map((word) => ~word));
   const { index, wallTime } = source;
@@ -130,7 +129,7 @@ function pinSealedSources(restorers: (() => void)[]): void {
  * continues its random numbers.
  * @throws RaftError MACHINE_EXHAUSTED if the globals are frozen; or whatever `action` throws
  */
-export function withPins<Value>(source: Source, action: () => Value): Value {
+export function withPins<Value>(source: PinSource, action: () => Value): Value {
   const outer = current;
   const restorers: (() => void)[] = [];
   try {
@@ -167,7 +166,7 @@ export function asTrial<Value>(action: () => Value): Value {
  * results that it has in older tabs.
  * @param trial does the same as `action`, without effects
  */
-export function withInheritedPins<Value>(source: Source, action: () => Value, trial: () => unknown = action): Value {
+export function withInheritedPins<Value>(source: PinSource, action: () => Value, trial: () => unknown = action): Value {
   const before = readings;
   try {
     asTrial(() => withPins(source, trial));
@@ -175,16 +174,4 @@ export function withInheritedPins<Value>(source: Source, action: () => Value, tr
     if (isPinFailure(cause)) throw cause;
   }
   return readings === before ? action() : withPins(source, action);
-}
-
-/** Decodes a committed command as it was decoded for its entry, because a schema can read the clock too. */
-export function decodeAt<Command>(
-  machine: Pick<MachineDefinition<unknown, Command, unknown>, 'decode' | 'pinningOf'>,
-  body: Uint8Array,
-  source: Source & Pick<ApplyContext, 'version'>,
-): Command {
-  const decode = (): Command => machine.decode(body, source.version);
-  const pinning = machine.pinningOf?.(source.version, taggedRelease(body));
-  if (pinning === 'inherited') return withInheritedPins(source, decode);
-  return pinning === 'own' ? withPins(source, decode) : decode();
 }

@@ -11,9 +11,10 @@ import { bodyAt, decodeHeader } from './log-command.ts';
 import type { ApplyContext, CommandOutcome, MachineDefinition } from '../machine.ts';
 import { decode, encode } from '../../encoding/msgpack.ts';
 import { RaftError } from '../../errors.ts';
-import { decodeAt } from '../environment/pinning.ts';
 import { NotPlain } from '../data/plain-data.ts';
 import { CommandRefused } from '../define/schema.ts';
+import { taggedRelease } from '../releases/fingerprint.ts';
+import { runRules } from '../environment/run-rules.ts';
 
 /** The context passed to `apply`, without `random`. The command has the shape of the context's `version`. */
 type Committed = Omit<ApplyContext, 'random'>;
@@ -33,6 +34,16 @@ export type CommittedCommand<Command, Result> =
   | (Committed & { readonly kind: 'applied'; readonly command: Command; readonly result: Result })
   /** A rejected command. `command` is null if it cannot be decoded. */
   | (Committed & { readonly kind: 'rejected'; readonly command: Command | null; readonly reason: string });
+
+/** Decodes a committed command as it was decoded for its entry, because a schema can read the clock too. */
+export function decodeAt<Command>(
+  machine: Pick<MachineDefinition<unknown, Command, unknown>, 'decode' | 'pinningOf'>,
+  body: Uint8Array,
+  entry: Pick<ApplyContext, 'index' | 'term' | 'wallTime' | 'version'>,
+): Command {
+  const pinning = machine.pinningOf?.(entry.version, taggedRelease(body)) ?? 'none';
+  return runRules({ pins: { entry, pinning } }, () => machine.decode(body, entry.version));
+}
 
 /** @internal */
 export function describeCommand<Command, Result>(

@@ -16,7 +16,6 @@ import {
   type MachineInstance,
 } from '../machine.ts';
 import { type MigratedView, viewOf } from '../define/migrated-view.ts';
-import { withInheritedPins } from '../environment/pinning.ts';
 import type { DigestWork } from '../snapshot/state-digest.ts';
 import {
   emptyTag,
@@ -28,6 +27,7 @@ import {
   withTag,
 } from './fingerprint.ts';
 import type { Release } from './release.ts';
+import { runRules } from '../environment/run-rules.ts';
 
 type AnyInstance = MachineInstance<unknown, unknown>;
 
@@ -155,7 +155,7 @@ export class ReleaseInstance implements AnyInstance {
     // A release with the option pins itself.
     if (this.line.head.pinningOf(release, inner.form) !== 'inherited') return inner.apply(command, context);
     const trial = (): unknown => inner.fork?.().apply(command, copyContext(context));
-    return withInheritedPins(context, () => inner.apply(command, context), trial);
+    return runRules({ pins: { entry: context, pinning: 'inherited', trial } }, () => inner.apply(command, context));
   }
 
   get due(): AnyInstance['due'] {

@@ -11,14 +11,15 @@ import { runMigration } from '../environment/guarded-rules.ts';
 import type { MachineDefinition, MachineInstance, Pinning } from '../machine.ts';
 import { differenceOf } from '../data/plain-difference.ts';
 import { type Fingerprint, tagOf, withoutTag, withTag } from './fingerprint.ts';
+import type { ScopedRules } from '../environment/rules-scope.ts';
+import { runRules } from '../environment/run-rules.ts';
 
 /** The reducer of one release, without predecessors; or the adopted machine, with its chain of them. */
 export interface Rules extends MachineDefinition<unknown, unknown, unknown> {
   readonly hasSchema: boolean;
   /** Whether it has `pinned: true`, which also covers the unsealed commands of its ancestors. */
   readonly pinsEarlier: boolean;
-  /** Runs code of this release in its time zone and locale. */
-  inRegion<Value>(action: () => Value): Value;
+  readonly scope: ScopedRules;
   /** Returns a state in canonical form. Throws unless it is plain data. */
   canonical(state: unknown): unknown;
   /** Creates an instance of this version with a canonical state. */
@@ -159,9 +160,7 @@ export class Release {
     let current = state;
     for (const [step, to] of this.#requirePathFrom(base)) {
       if (step.migrate === undefined) continue;
-      const migrate = (before: unknown): unknown =>
-        to.rules.inRegion(() => step.migrate?.(before, step.previous.version));
-      current = runMigration(to.rules, current, migrate);
+      current = runMigration(to.rules, current, (before) => step.migrate?.(before, step.previous.version));
       if (current === undefined) throw new Error('`migrate` returned no state');
     }
     return current;
@@ -181,7 +180,7 @@ export class Release {
 }
 
 function migrateCommand(command: unknown, [step, to]: Edge): unknown {
-  const migrated = to.rules.inRegion(() =>
+  const migrated = runRules({ rules: to.rules.scope }, () =>
     step.migrateCommand ? step.migrateCommand(command, step.previous.version) : command,
   );
   if (migrated === undefined) throw new Error('`migrateCommand` returned undefined');
@@ -196,7 +195,7 @@ function revertCommand(command: unknown, edge: Edge): unknown {
   const [step, from] = edge;
   const { rules, version } = step.previous;
   if (step.revertCommand !== undefined) {
-    const reverted = from.rules.inRegion(() => step.revertCommand?.(command, version));
+    const reverted = runRules({ rules: from.rules.scope }, () => step.revertCommand?.(command, version));
     if (reverted === undefined) throw new Error('`revertCommand` returned undefined');
     return rules.validate(reverted);
   }

@@ -3,9 +3,9 @@
  * reducer runs as in a sealed group, although the simulated members append no seal.
  */
 import type { Due, MachineDefinition, MachineInstance, Restorer } from '../../../src/machine/machine.ts';
-import { withSeal } from '../../../src/machine/environment/rules-scope.ts';
 import type { Seal } from '../../../src/machine/environment/seal.ts';
 import { testSeal } from '../../../src/machine/environment/test-seal.ts';
+import { runRules } from '../../../src/machine/environment/run-rules.ts';
 
 export interface Numbered<Command> {
   /** The command's unique number, an integer in [0, 2^32). Every scheduled command has 0. */
@@ -36,21 +36,24 @@ export class NumberedMachine<State, Command, Result> implements MachineDefinitio
 
   forProposals(version: number): ReturnType<MachineDefinition<State, Command, Result>['forProposals']> {
     const maker = this.#machine.forProposals(version);
-    return { version: maker.version, encode: (numbered) => withSeal(this.#seal, () => encodeWith(maker, numbered)) };
+    return {
+      version: maker.version,
+      encode: (numbered) => runRules({ seal: this.#seal }, () => encodeWith(maker, numbered)),
+    };
   }
 
   validate(numbered: unknown): Numbered<Command> {
     const { id, command } = numbered as Numbered<unknown>;
-    return { id, command: withSeal(this.#seal, () => this.#machine.validate(command)) };
+    return { id, command: runRules({ seal: this.#seal }, () => this.#machine.validate(command)) };
   }
 
   encode(numbered: unknown): Uint8Array {
-    return withSeal(this.#seal, () => encodeWith(this.#machine, numbered));
+    return runRules({ seal: this.#seal }, () => encodeWith(this.#machine, numbered));
   }
 
   decode(body: Uint8Array): Numbered<Command> {
     const id = new DataView(body.buffer, body.byteOffset).getUint32(0);
-    return { id, command: withSeal(this.#seal, () => this.#machine.decode(body.subarray(headBytes))) };
+    return { id, command: runRules({ seal: this.#seal }, () => this.#machine.decode(body.subarray(headBytes))) };
   }
 
   decodeResult(value: Uint8Array): Result {
@@ -84,7 +87,7 @@ function withoutNumbers<State, Result>(
   seal: Seal | null,
 ): MachineInstance<State, Result> {
   const numberedDue = (version: number): Due<Uint8Array> | null => {
-    const due = withSeal(seal, () => instance.due?.(version) ?? null);
+    const due = runRules({ seal }, () => instance.due?.(version) ?? null);
     return due && { at: due.at, command: withNumber(0, due.command) };
   };
   const digest = instance.digest?.bind(instance);
@@ -98,8 +101,8 @@ function withoutNumbers<State, Result>(
     get due() {
       return instance.due && numberedDue;
     },
-    apply: (body, context) => withSeal(seal, () => instance.apply(body.subarray(headBytes), context)),
-    upgrade: (version) => withSeal(seal, () => instance.upgrade(version)),
+    apply: (body, context) => runRules({ seal }, () => instance.apply(body.subarray(headBytes), context)),
+    upgrade: (version) => runRules({ seal }, () => instance.upgrade(version)),
     snapshot: (index) => instance.snapshot(index),
     ...(digest && { digest }),
   };

@@ -2,7 +2,6 @@
 import { reasonOf } from '../../../src/machine/log/committed-command.ts';
 import { seededRandom } from '../../../src/core/random.ts';
 import { randomSeedAt } from '../../../src/machine/machine.ts';
-import { withSeal } from '../../../src/machine/environment/rules-scope.ts';
 import type { Seal } from '../../../src/machine/environment/seal.ts';
 import { isPromise } from '../../../src/realms.ts';
 import { shortText } from '../../linearizability/explanation.ts';
@@ -15,6 +14,7 @@ import type { AnyCall } from './placement.ts';
 import { contextOf, formatReducerTest } from './reducer-test.ts';
 import { asReducer, type Reducer, type Replay, replay, type Step } from './replay.ts';
 import { type AnyLogged, type Counterexample, shrink, shrinkingMs } from './shrink.ts';
+import { runRules } from '../../../src/machine/environment/run-rules.ts';
 
 type Invariant = (state: unknown) => unknown;
 
@@ -159,7 +159,7 @@ function runAsPrinted(
     const random = seededRandom(...randomSeedAt(logged.index, logged.term, logged.seal ?? null));
     const apply = (): unknown => reducer.apply(state, logged.command, { ...contextOf(logged), random }).state;
     try {
-      state = seal === null ? apply() : withSeal(seal, apply);
+      state = seal === null ? apply() : runRules({ seal }, apply);
     } catch {
       return null;
     }

@@ -5,7 +5,7 @@
 import { invalid } from '../../../src/arguments.ts';
 import type { Index } from '../../../src/core/types.ts';
 import { standardAccessRules } from '../../../src/features/access-control/table/rules.ts';
-import { readRejection, reasonOf, storedReason } from '../../../src/machine/log/committed-command.ts';
+import { readRejection, reasonOf, storedReason, decodeAt } from '../../../src/machine/log/committed-command.ts';
 import {
   type ApplyContext,
   checkPermission,
@@ -14,14 +14,13 @@ import {
   type MachineDefinition,
   type May,
 } from '../../../src/machine/machine.ts';
-import { decodeAt, withPins } from '../../../src/machine/environment/pinning.ts';
 import { canonical, canonicalInput } from '../../../src/machine/data/plain-data.ts';
 import { differenceOf } from '../../../src/machine/data/plain-difference.ts';
 import type { ReducerMachine } from '../../../src/machine/define/reducer.ts';
 import type { ReleaseMachine } from '../../../src/machine/releases/release-machine.ts';
-import { withSeal } from '../../../src/machine/environment/rules-scope.ts';
 import { withShiftedDate } from '../../../src/nondeterminism.ts';
 import type { LoggedCommand, MachineHistory } from './machine-history.ts';
+import { runRules } from '../../../src/machine/environment/run-rules.ts';
 
 /** The result of `defineMachine`, with the members that its public type omits. */
 export interface Reducer extends ReducerMachine<unknown, unknown, unknown> {
@@ -109,9 +108,8 @@ export function applyLogged(
     return reducer.apply(state, command, watched);
   };
   try {
-    const applied = withSeal(logged.seal ?? null, () =>
-      reducer.pinningOf?.(version) === 'own' ? withPins(watched, apply) : apply(),
-    );
+    const pins = { entry: watched, pinning: reducer.pinningOf?.(version) === 'own' ? 'own' : 'none' } as const;
+    const applied = runRules({ seal: logged.seal ?? null, pins }, apply);
     if (applied.state === undefined) throw new TypeError('the reducer returned no state');
     return { state: canonical(applied.state), expected: { kind: 'done', value: canonical(applied.result) } };
   } catch (cause) {
@@ -138,7 +136,7 @@ export function isScheduled(reducer: Reducer, state: unknown, logged: LoggedComm
     );
   };
   try {
-    return withSeal(logged.seal ?? null, isDue);
+    return runRules({ seal: logged.seal ?? null }, isDue);
   } catch {
     return false;
   }

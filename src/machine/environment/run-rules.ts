@@ -1,0 +1,88 @@
+/**
+ * Runs the application's code. `runRules` is the only way into the seal, the pins, the region and the byte guard, and
+ * enters them in that order. A call names what it adds, and inherits the rest from the call around it:
+ *
+ * | Code                          | Pins                  | Region | Byte guard |
+ * | ----------------------------- | --------------------- | ------ | ---------- |
+ * | `apply`, `may`                | its entry             | yes    | yes        |
+ * | `migrate`                     | an upgrade's entry    | yes    | yes        |
+ * | `due`                         | no                    | yes    | yes        |
+ * | the schema                    | a committed command's | yes    | no         |
+ * | the conversions of a command  | no                    | yes    | no         |
+ *
+ * Code outside `machine/` reaches the rules of a group through `ReplicatedMachine`, which names the seal.
+ */
+import type { Pinning } from '../machine.ts';
+import { guardBytes } from './byte-guard.ts';
+import { asTrial, type PinSource, withInheritedPins, withPins } from './pinning.ts';
+import { utcRegion, withGroupRegion, withRegion } from './region.ts';
+import { optionsOf, rulesScope, type ScopedRules } from './rules-scope.ts';
+import type { Seal } from './seal.ts';
+
+export interface Pins {
+  /** The log entry from which the clock and the random numbers follow. */
+  readonly entry: PinSource;
+  readonly pinning: Pinning;
+  /** Does the same as the action, without effects. Inherited pins run it first. Default: the action. */
+  readonly trial?: () => unknown;
+}
+
+export interface RulesCall<State = undefined> {
+  /** Starts a call for a group that has this seal, or for an unsealed one. It is no part of an outer prediction. */
+  readonly seal?: Seal | null;
+  /** Whether the call must leave the committed state as it is, also in an unsealed group. */
+  readonly isPrediction?: boolean;
+  /** Whether other members may skip the call, so that it must not use up the entry's random numbers. */
+  readonly isTrial?: boolean;
+  readonly pins?: Pins;
+  /** The machine version whose time zone and locale apply. The action must not run the code of another version. */
+  readonly rules?: ScopedRules;
+  /** A canonical state, which the action receives with its byte arrays guarded. See `guardBytes`. */
+  readonly state?: State;
+}
+
+/**
+ * Runs a synchronous action that calls code of the application.
+ * @throws RaftError MACHINE_EXHAUSTED if this member cannot provide the environment; ByteWrite; or whatever `action`
+ *   throws
+ */
+export function runRules<Value, State = undefined>(call: RulesCall<State>, action: (state: State) => Value): Value {
+  const scope = rulesScope();
+  const { seal, rules, isPredicting } = scope;
+  if (call.seal !== undefined) {
+    scope.seal = call.seal;
+    scope.rules = null;
+    // Development mode may replay its log in the middle of a prediction.
+    scope.isPredicting = false;
+  }
+  if (call.isPrediction === true) scope.isPredicting = true;
+  try {
+    const guarded = (): Value =>
+      'state' in call ? guardBytes(call.state as State, action) : action(undefined as State);
+    const pinned = (): Value => enterPins(call.pins, () => enterRegion(call.rules, guarded));
+    return call.isTrial === true ? asTrial(pinned) : pinned();
+  } finally {
+    scope.seal = seal;
+    scope.rules = rules;
+    scope.isPredicting = isPredicting;
+  }
+}
+
+function enterPins<Value>(pins: Pins | undefined, action: () => Value): Value {
+  if (pins === undefined || pins.pinning === 'none') return action();
+  return pins.pinning === 'own' ? withPins(pins.entry, action) : withInheritedPins(pins.entry, action, pins.trial);
+}
+
+function enterRegion<Value>(rules: ScopedRules | undefined, action: () => Value): Value {
+  const scope = rulesScope();
+  const outer = scope.rules;
+  if (rules === undefined || rules === outer) return action();
+  const { region } = optionsOf(rules);
+  scope.rules = rules;
+  try {
+    if (region === 'utc') return withRegion(utcRegion, action);
+    return region === 'group' && scope.seal ? withGroupRegion(scope.seal, action) : action();
+  } finally {
+    scope.rules = outer;
+  }
+}
