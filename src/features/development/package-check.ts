@@ -3,7 +3,7 @@
  * it has the group's region. So the check looks at who calls the built-in functions that these packages depend on.
  */
 import { cachingPackages, cachingRefusal } from '../../machine/environment/caching-packages.ts';
-import { ownerOf, replace } from '../../machine/environment/replacements.ts';
+import { ownerOf, type Replacements, withReplacements } from '../../machine/environment/replacements.ts';
 
 /** Reading a stack is slow, so these limit how many other callers are examined. */
 const maxCallsPerCommand = 50;
@@ -45,21 +45,18 @@ export class PackageCheck {
       callsLeft--;
       this.#callsLeft--;
     };
-    const restorers: (() => void)[] = [];
-    try {
+    const install = (replacements: Replacements): void => {
+      // Code can keep a watched method beyond the action.
+      replacements.whenRestored(() => (callsLeft = 0));
       for (const [start, name] of watchedMethods()) {
         const original = Reflect.get(start, name) as () => unknown;
         const watched = function (this: unknown, ...given: unknown[]): unknown {
           examineCaller();
           return Reflect.apply(original, this, given);
         };
-        restorers.push(replace(ownerOf(start, name), name, watched));
+        replacements.put(ownerOf(start, name), name, watched);
       }
-      return action();
-    } finally {
-      // Code can keep a watched method beyond the action.
-      callsLeft = 0;
-      for (const restore of restorers) restore();
-    }
+    };
+    return withReplacements(install, action);
   }
 }

@@ -9,7 +9,7 @@
 import { recognizeAcrossCopies } from '../../copies.ts';
 import { isTable, readingRows, Table } from '../../encoding/immutable-sorted-map.ts';
 import { isExhaustion, isPinFailure } from './local-failures.ts';
-import { replace } from './replacements.ts';
+import { type Replacements, withReplacements } from './replacements.ts';
 import { holdsTables, isCanonical, isDate, withParts } from '../data/plain-data.ts';
 import { runRules } from './run-rules.ts';
 
@@ -86,16 +86,16 @@ function markingCopies<Value>(initial: unknown, action: () => Value): Value {
     return { ...(Object.fromEntries(this) as Fields), ...(key !== undefined && { [mark]: 'json' }) };
   }
   const tables = outerTablesOf(initial);
-  const restorers: (() => void)[] = [];
+  const install = (replacements: Replacements): void => {
+    replacements.put(globals, 'structuredClone', (value: unknown) => markClones(value, clone(value), new Set()));
+    replacements.put(Table.prototype, 'toJSON', toJSON);
+  };
   try {
-    restorers.push(replace(globals, 'structuredClone', (value: unknown) => markClones(value, clone(value), new Set())));
-    restorers.push(replace(Table.prototype, 'toJSON', toJSON));
     for (const table of tables)
       Reflect.defineProperty(table, mark, { value: true, enumerable: true, configurable: true });
-    return action();
+    return withReplacements(install, action);
   } finally {
     for (const table of tables) Reflect.deleteProperty(table, mark);
-    for (const restore of restorers) restore();
   }
 }
 

@@ -40,9 +40,28 @@ export function regionSignature(): string {
 
 let known: { readonly signature: string; readonly region: Partial<GroupRegion> } | undefined;
 
-/** Returns whether the built-in functions use this time zone and locale now. */
-export function isHostRegion({ timeZone, locale }: GroupRegion): boolean {
+/** What is known of the host during `withSteadyRegion`; null outside it. */
+let steady: { region?: Partial<GroupRegion> } | null = null;
+
+function currentRegion(): Partial<GroupRegion> {
   const signature = regionSignature();
   if (known?.signature !== signature) known = { signature, region: reportedRegion() };
-  return known.region.timeZone === timeZone && known.region.locale === locale;
+  return known.region;
+}
+
+/** Returns whether the built-in functions use this time zone and locale now. */
+export function isHostRegion({ timeZone, locale }: GroupRegion): boolean {
+  const host = steady === null ? currentRegion() : (steady.region ??= currentRegion());
+  return host.timeZone === timeZone && host.locale === locale;
+}
+
+/** Runs a synchronous action, during which the host's region cannot change, and is looked up only once. */
+export function withSteadyRegion(action: () => void): void {
+  const outer = steady;
+  steady ??= {};
+  try {
+    action();
+  } finally {
+    steady = outer;
+  }
 }

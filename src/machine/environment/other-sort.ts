@@ -2,7 +2,7 @@
  * Sorts as another engine might. The standard fixes the result of a sort only for a consistent comparator, and leaves
  * the order of the comparisons to the engine.
  */
-import { replace } from './replacements.ts';
+import { type Replacements, withReplacements } from './replacements.ts';
 
 type Compare = (one: unknown, other: unknown) => number;
 type List = Record<number, unknown> & { readonly length: number };
@@ -56,26 +56,15 @@ function replacementOf(original: Sort, chooseStyle: () => SortStyle | null): Sor
  * @throws RaftError MACHINE_EXHAUSTED if the globals are frozen; or whatever `action` throws
  */
 export function withOtherSort<Value>(chooseStyle: () => SortStyle | null, action: () => Value): Value {
-  const restorers: (() => void)[] = [];
   let isActive = true;
-  try {
+  // A package can keep a replacement beyond the call.
+  const styleNow = (): SortStyle | null => (isActive ? chooseStyle() : null);
+  const install = (replacements: Replacements): void => {
+    replacements.whenRestored(() => (isActive = false));
     for (const prototype of [Array.prototype, Object.getPrototypeOf(Uint8Array.prototype) as object]) {
-      for (const name of ['sort', 'toSorted']) {
-        const original = Reflect.get(prototype, name) as Sort | undefined;
-        if (original === undefined) continue;
-        // A package can keep the replacement beyond the call.
-        restorers.push(
-          replace(
-            prototype,
-            name,
-            replacementOf(original, () => (isActive ? chooseStyle() : null)),
-          ),
-        );
-      }
+      for (const name of ['sort', 'toSorted'])
+        replacements.put(prototype, name, replacementOf(Reflect.get(prototype, name) as Sort, styleNow));
     }
-    return action();
-  } finally {
-    isActive = false;
-    for (const restore of restorers) restore();
-  }
+  };
+  return withReplacements(install, action);
 }

@@ -1,6 +1,6 @@
 /**
  * Pins: while the application's code runs for a log entry, `Date` and `Math.random` follow from that entry. A seal adds
- * `sealed-sources.ts`. The globals are replaced only for a synchronous call, so no other code sees the replacements.
+ * `sealed-sources.ts`. The globals are replaced only for a synchronous call or batch, so the page never sees that.
  */
 /* oxlint-disable no-restricted-globals, no-restricted-properties -- this file replaces the clock and `Math.random` */
 import { type Random, seededRandom } from '../../core/random.ts';
@@ -8,18 +8,20 @@ import { type ApplyContext, randomSeedAt } from '../machine.ts';
 import { currentSeal } from './rules-scope.ts';
 import { sealedSources } from './sealed-sources.ts';
 import { isPinFailure } from './local-failures.ts';
-import { ownerOf, redefine, replace } from './replacements.ts';
+import { ownerOf, redefine, type Replacements, withReplacements } from './replacements.ts';
 
 /** Read only on demand, because a prediction that reads `wallTime` must be computed again at the commit. */
 export type PinSource = Pick<ApplyContext, 'index' | 'term' | 'wallTime'>;
 
 let current: { readonly source: PinSource; random?: Random } | null = null;
+/** The functions that the pins have replaced; null while they are not installed. */
+let unpinned: { readonly now: () => number; readonly random: () => number } | null = null;
 /** Counts the readings of the pinned clock and random numbers. */
 let readings = 0;
 
 // A package can keep a replacement beyond the call, so each one falls back to the global.
 function now(): number {
-  if (current === null) return Date.now();
+  if (current === null) return (unpinned ?? Date).now();
   readings++;
   return current.source.wallTime;
 }
@@ -37,7 +39,7 @@ function streamOf(source: PinSource): Random {
 
 /** The seeds and the arithmetic are a stored format: a change would alter the results of existing logs. */
 function random(): number {
-  if (current === null) return Math.random();
+  if (current === null) return (unpinned ?? Math).random();
   readings++;
   const stream = (current.random ??= streamOf(current.source));
   return (stream.below(2 ** 26) * 2 ** 27 + stream.below(2 ** 27)) / 2 ** 53;
@@ -80,17 +82,19 @@ function hasAliased(this: Map<unknown, unknown>, key: unknown): boolean {
 }
 
 /**
- * Replaces the global `Date`, and adds the functions that restore it to `restorers`.
+ * Replaces the global `Date`.
  *
  * Libraries that clone or compare values recognize a date by `value.constructor === Date`, so that is replaced too.
  * Others, such as rfdc, look the constructor up in a `Map` that they have filled earlier. Under a seal, a map therefore
  * finds the original `Date` under its replacement.
  */
-export function replaceDate(StandIn: DateConstructor, restorers: (() => void)[]): void {
-  if (currentSeal())
-    restorers.push(replace(Map.prototype, 'get', getAliased), replace(Map.prototype, 'has', hasAliased));
-  restorers.push(replace(Date.prototype, 'constructor', StandIn));
-  restorers.push(replace(globalThis, 'Date', StandIn));
+export function replaceDate(StandIn: DateConstructor, replacements: Replacements): void {
+  if (currentSeal()) {
+    replacements.put(Map.prototype, 'get', getAliased);
+    replacements.put(Map.prototype, 'has', hasAliased);
+  }
+  replacements.put(Date.prototype, 'constructor', StandIn);
+  replacements.put(globalThis, 'Date', StandIn);
 }
 
 const isSealedNow = (): boolean => current !== null && Boolean(currentSeal());
@@ -117,11 +121,23 @@ function withFallback(replacement: unknown, original: unknown): unknown {
   };
 }
 
-function pinSealedSources(restorers: (() => void)[]): void {
+function pinSealedSources(replacements: Replacements): void {
   const { values, getters } = sealedSources(now);
   for (const [start, name, value] of values)
-    restorers.push(replace(ownerOf(start, name), name, withFallback(value, Reflect.get(start, name))));
+    replacements.put(ownerOf(start, name), name, withFallback(value, Reflect.get(start, name)));
   for (const [start, name, pin] of getters) wrapGetter(ownerOf(start, name), name, pin);
+}
+
+/** Replaces the clocks and the sources of randomness. They act as before until `withPins` names an entry. */
+export function installPins(replacements: Replacements): void {
+  const Pinned = pinnedDateOf(Date);
+  unpinned = { now: Date.now.bind(Date), random: Math.random };
+  replacements.whenRestored(() => (unpinned = null));
+  replacements.put(Math, 'random', random);
+  // Subclasses, and packages that have kept `Date`, call `now` on the original.
+  replacements.put(Date, 'now', now);
+  replaceDate(Pinned, replacements);
+  if (currentSeal()) pinSealedSources(replacements);
 }
 
 /**
@@ -131,21 +147,11 @@ function pinSealedSources(restorers: (() => void)[]): void {
  */
 export function withPins<Value>(source: PinSource, action: () => Value): Value {
   const outer = current;
-  const restorers: (() => void)[] = [];
+  current = outer?.source === source ? outer : { source };
   try {
-    if (outer === null) {
-      const Pinned = pinnedDateOf(Date);
-      restorers.push(replace(Math, 'random', random));
-      // Subclasses, and packages that have kept `Date`, call `now` on the original.
-      restorers.push(replace(Date, 'now', now));
-      replaceDate(Pinned, restorers);
-      if (currentSeal()) pinSealedSources(restorers);
-    }
-    current = outer?.source === source ? outer : { source };
-    return action();
+    return unpinned === null ? withReplacements(installPins, action) : action();
   } finally {
     current = outer;
-    for (const restore of restorers) restore();
   }
 }
 

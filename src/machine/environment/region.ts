@@ -1,13 +1,13 @@
 /**
  * While the application's rules run, the default time zone and locale are those of their group, or UTC and `en-US` with
- * the option `utc`. As in `pinning.ts`, the globals are replaced only for a synchronous call. Whatever they return is a
- * stored format, because a change would alter the results of existing logs.
+ * the option `utc`. As in `pinning.ts`, the globals are replaced only for a synchronous call or batch. Whatever they
+ * return is a stored format, because a change would alter the results of existing logs.
  */
 /* oxlint-disable no-restricted-globals -- this file replaces `Date` */
 import type { RaftError } from '../../errors.ts';
 import { isExhaustion, pinFailure } from './local-failures.ts';
 import { isHostRegion } from './host-region.ts';
-import { ownerOf, replace } from './replacements.ts';
+import { ownerOf, type Replacements, withReplacements } from './replacements.ts';
 import { replaceDate } from './pinning.ts';
 import { dateArguments, localDateMethods, parseInZone } from './regional-date.ts';
 import { type Defaults, intlArguments, intlServices, isSupported, localeMethods } from './regional-intl.ts';
@@ -37,6 +37,7 @@ type Call = (region: Emulation, self: unknown, given: unknown[], original: Built
 type Slot = readonly [owner: object, name: string, create: (original: Builtin) => unknown];
 
 let current: Emulation | null = null;
+let isInstalled = false;
 /** Set once the running rules have needed what this member lacks. */
 let missing: RaftError | null = null;
 let methodSlots: readonly Slot[] | undefined;
@@ -93,8 +94,10 @@ function listMethodSlots(): Slot[] {
   return [...dates, ...locales];
 }
 
-/** Replaces the globals, and adds the functions that restore them to `restorers`. */
-function install(restorers: (() => void)[]): void {
+/** Replaces the globals. They act as before until `emulate` names a region. */
+export function installRegion(installed: Replacements): void {
+  isInstalled = true;
+  installed.whenRestored(() => (isInstalled = false));
   const replacementOf = (original: Builtin, create: Slot[2]): unknown => {
     if (!replacements.has(original)) replacements.set(original, create(original));
     return replacements.get(original);
@@ -102,22 +105,20 @@ function install(restorers: (() => void)[]): void {
   const put = ([owner, name, create]: Slot): void => {
     const original = Reflect.get(owner, name) as Builtin | undefined;
     // Older engines lack some constructors of `Intl`.
-    if (original !== undefined) restorers.push(replace(owner, name, replacementOf(original, create)));
+    if (original !== undefined) installed.put(owner, name, replacementOf(original, create));
   };
   for (const slot of (methodSlots ??= listMethodSlots())) put(slot);
   for (const [name, create] of serviceSlots) put([Intl, name, create]);
   // Subclasses, and packages that have kept `Date`, call `parse` on the original.
   put([Date, 'parse', regionalParse]);
-  replaceDate(replacementOf(Date, regionalDate) as DateConstructor, restorers);
+  replaceDate(replacementOf(Date, regionalDate) as DateConstructor, installed);
 }
 
 function emulate<Value>(region: Emulation, action: () => Value): Value {
   const outer = current;
-  const restorers: (() => void)[] = [];
+  current = region;
   try {
-    if (outer === null) install(restorers);
-    current = region;
-    const value = action();
+    const value = isInstalled ? action() : withReplacements(installRegion, action);
     assertRegionAvailable();
     return value;
   } catch (cause) {
@@ -125,7 +126,6 @@ function emulate<Value>(region: Emulation, action: () => Value): Value {
   } finally {
     current = outer;
     if (outer === null) missing = null;
-    for (const restore of restorers) restore();
   }
 }
 

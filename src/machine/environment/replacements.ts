@@ -1,32 +1,68 @@
 /** Replaces properties of the built-in objects, and restores them. The pins, the regions and the trials use it. */
 import { pinFailure } from './local-failures.ts';
 
-/**
- * Replaces a property of a built-in object, and returns the function that restores it.
- * @throws RaftError MACHINE_EXHAUSTED if the object is frozen
- */
-export function replace(owner: object, name: string, value: unknown): () => void {
-  const before = Reflect.getOwnPropertyDescriptor(owner, name);
-  if (before?.writable === true) {
-    // An assignment is faster than a definition, and `utc` replaces about 40 properties for each command.
-    const fields = owner as Record<string, unknown>;
-    fields[name] = value;
-    return () => void (fields[name] = before.value);
-  }
-  return redefine(owner, name, { value, writable: true }, before);
+type Fields = Record<string, unknown>;
+
+interface Replaced {
+  readonly owner: Fields;
+  readonly name: string;
+  /** Undefined if `owner` had no such property. */
+  readonly before: PropertyDescriptor | undefined;
 }
 
-export function redefine(
-  owner: object,
-  name: string,
-  property: PropertyDescriptor,
-  before: PropertyDescriptor | undefined = Reflect.getOwnPropertyDescriptor(owner, name),
-): () => void {
-  if (!Reflect.defineProperty(owner, name, { ...property, configurable: before?.configurable ?? true }))
-    throw pinFailure(
-      'the rules cannot run where `Date`, `Math` or another built-in object is frozen: do not freeze them',
-    );
-  return () => (before ? Reflect.defineProperty(owner, name, before) : Reflect.deleteProperty(owner, name));
+/** Properties that are replaced together. A later replacement may wrap an earlier one. */
+export class Replacements {
+  readonly #replaced: Replaced[] = [];
+  readonly #listeners: (() => void)[] = [];
+
+  /** @throws RaftError MACHINE_EXHAUSTED if the object is frozen */
+  put(object: object, name: string, value: unknown): void {
+    const owner = object as Fields;
+    const before = Reflect.getOwnPropertyDescriptor(owner, name);
+    // An assignment is faster than a definition, and a region replaces about 40 properties.
+    if (before?.writable === true) owner[name] = value;
+    else redefine(owner, name, { value, writable: true });
+    this.#replaced.push({ owner, name, before });
+  }
+
+  /** Returns a function that tells whether each property still has its present value. */
+  watch(): () => boolean {
+    const values = this.#replaced.map(({ owner, name }) => owner[name]);
+    return () => this.#replaced.every(({ owner, name }, i) => owner[name] === values[i]);
+  }
+
+  whenRestored(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  restore(): void {
+    for (const listener of this.#listeners) listener();
+    for (const { owner, name, before } of this.#replaced.toReversed()) {
+      if (before === undefined) Reflect.deleteProperty(owner, name);
+      else if (before.writable === true) owner[name] = before.value;
+      else Reflect.defineProperty(owner, name, before);
+    }
+  }
+}
+
+/** Runs a synchronous action with the properties that `install` replaces. */
+export function withReplacements<Value>(install: (replacements: Replacements) => void, action: () => Value): Value {
+  const replacements = new Replacements();
+  try {
+    install(replacements);
+    return action();
+  } finally {
+    replacements.restore();
+  }
+}
+
+/** @throws RaftError MACHINE_EXHAUSTED if the object is frozen */
+export function redefine(owner: object, name: string, property: PropertyDescriptor): void {
+  const configurable = Reflect.getOwnPropertyDescriptor(owner, name)?.configurable ?? true;
+  if (Reflect.defineProperty(owner, name, { ...property, configurable })) return;
+  throw pinFailure(
+    'the rules cannot run where `Date`, `Math` or another built-in object is frozen: do not freeze them',
+  );
 }
 
 /** Returns the object from which `start` inherits a property. Fake timers can make `Date` a subclass. */

@@ -11,6 +11,7 @@
  * | the conversions of a command  | no                    | yes    | no         |
  *
  * Code outside `machine/` reaches the rules of a group through `ReplicatedMachine`, which names the seal.
+ * Within `inBatch`, the replaced globals stay in place for the next command.
  */
 import type { Pinning } from '../machine.ts';
 import { guardBytes } from './byte-guard.ts';
@@ -18,6 +19,8 @@ import { asTrial, type PinSource, withInheritedPins, withPins } from './pinning.
 import { utcRegion, withGroupRegion, withRegion } from './region.ts';
 import { optionsOf, rulesScope, type ScopedRules } from './rules-scope.ts';
 import type { Seal } from './seal.ts';
+import { isHostRegion } from './host-region.ts';
+import { prepareGlobals, type SetUp } from './rules-batch.ts';
 
 export interface Pins {
   /** The log entry from which the clock and the random numbers follow. */
@@ -41,6 +44,9 @@ export interface RulesCall<State = undefined> {
   readonly state?: State;
 }
 
+/** Whether a call with pins or a region is running. */
+let isInside = false;
+
 /**
  * Runs a synchronous action that calls code of the application.
  * @throws RaftError MACHINE_EXHAUSTED if this member cannot provide the environment; ByteWrite; or whatever `action`
@@ -56,16 +62,30 @@ export function runRules<Value, State = undefined>(call: RulesCall<State>, actio
     scope.isPredicting = false;
   }
   if (call.isPrediction === true) scope.isPredicting = true;
+  const wasInside = isInside;
   try {
+    if (!isInside && (call.pins ?? call.rules) !== undefined) {
+      prepareGlobals(() => setUpOf(call));
+      isInside = true;
+    }
     const guarded = (): Value =>
       'state' in call ? guardBytes(call.state as State, action) : action(undefined as State);
     const pinned = (): Value => enterPins(call.pins, () => enterRegion(call.rules, guarded));
     return call.isTrial === true ? asTrial(pinned) : pinned();
   } finally {
+    isInside = wasInside;
     scope.seal = seal;
     scope.rules = rules;
     scope.isPredicting = isPredicting;
   }
+}
+
+/** Only the usual case is worth keeping: a sealed command that is pinned. */
+function setUpOf({ pins, rules }: RulesCall<unknown>): SetUp | null {
+  const { seal } = rulesScope();
+  if (!seal || pins?.pinning !== 'own' || rules === undefined) return null;
+  const { region } = optionsOf(rules);
+  return region === 'utc' || (region === 'group' && !isHostRegion(seal)) ? 'pins-and-region' : 'pins';
 }
 
 function enterPins<Value>(pins: Pins | undefined, action: () => Value): Value {
