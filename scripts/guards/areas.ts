@@ -292,7 +292,8 @@ export const areas: Readonly<Record<string, Area>> = {
   releases: {
     sources: [
       ...within('src/machine/releases', 'fingerprint.ts', 'release-instance.ts', 'release-machine.ts', 'release.ts'),
-      'src/machine/replicated-machine.ts',
+      'src/machine/releases/claims.ts',
+      ...within('src/machine/apply', 'entry-phases.ts', 'running-version.ts'),
     ],
     tests: [
       ...within('test/machine/releases', 'log.test', 'leader.test', 'fingerprint.test'),

@@ -5,7 +5,7 @@ import { withSnapshot } from '../host/copy-reading.ts';
 import { databaseAs, identityIn, memberIdentity } from '../host/group-identity.ts';
 import { covers, type Loss, type SignOutTarget } from '../host/signing-out.ts';
 import { wasRemoved } from '../identity/stored-keys.ts';
-import { isAccessControlEntry } from '../machine/replicated-machine.ts';
+import { isAccessControlEntry } from '../machine/log/entries.ts';
 import { hasPolicyState } from '../machine/snapshot/snapshot-header.ts';
 import { type Database, type GroupRecord, storeOf } from '../storage/database.ts';
 

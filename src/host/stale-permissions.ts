@@ -9,7 +9,7 @@ import { membersOf } from '../core/configuration.ts';
 import type { Raft } from '../core/raft.ts';
 import type { Entry, Index, NodeId } from '../core/types.ts';
 import { haveSameHost } from '../ids.ts';
-import { isAccessControlEntry } from '../machine/replicated-machine.ts';
+import { isAccessControlEntry } from '../machine/log/entries.ts';
 import type { GroupMessage } from '../transport/messages.ts';
 
 export interface SendingMember {

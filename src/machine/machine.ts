@@ -8,7 +8,7 @@ import type { Entry, Index, NodeId, Term } from '../core/types.ts';
 import { integerInRange, orInvalid, text, validator, type Validator, type Validators } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
 import type { Author, Role } from './author.ts';
-import { isReservedVersion, reservedVersionMessage } from './log/compatibility.ts';
+import { isReservedVersion, reservedVersionMessage } from './log/disguises.ts';
 import { anyVersion, isVersion } from './log/log-command.ts';
 import type { Fingerprint, ReleaseClaim } from './releases/fingerprint.ts';
 import { currentSeal } from './environment/rules-scope.ts';

@@ -7,7 +7,8 @@ import { seededRandom } from '../core/random.ts';
 import type { Entry, NodeId } from '../core/types.ts';
 import { type HostId, memberId } from '../ids.ts';
 import { ClonedTable } from '../machine/environment/cloned-table.ts';
-import { dueContext, duePayload, dueSession } from '../machine/log/due-entries.ts';
+import { dueContext } from '../machine/apply/schedule.ts';
+import { duePayload, dueSession } from '../machine/log/disguises.ts';
 import { encodeCommand, encodeLogCommand, maxElapsedMs, sessionId } from '../machine/log/log-command.ts';
 import { validateMachine, type ApplyContext, type LogPosition, type MachineDefinition } from '../machine/machine.ts';
 import { identityHint, letTimePass, nondeterminismHint } from '../nondeterminism.ts';
@@ -265,7 +266,7 @@ function checkPass<State, Command, Result>(
       note('unwritable', at, point.verdict.reason);
     if (isRejected(point.verdict) && point.verdict.cause instanceof ClonedTable)
       note('cloned-table', at, point.verdict.reason);
-    if (straight.nextDue.kind === 'failed') note('due', at, straight.nextDue.error.message);
+    if (straight.running.nextDue.kind === 'failed') note('due', at, straight.running.nextDue.error.message);
     restored = attempt(at, 'state', () => restoredFrom(machine, restored)) ?? restored;
     note('restored', at, differenceOfPoints(point, pointAfter(restored, entry, at)));
     steps.push({ entry, at, point });
@@ -293,13 +294,13 @@ function checkPass<State, Command, Result>(
     const entry = history.append(payload, position);
     const author = straight.policy.authorIn(`${position.proposer}.`);
     const newContext = (): ApplyContext => ({ ...position, author, version, random: seededRandom(at) });
-    const { verdict } = run(entry, at, straight.commandOf(entry), newContext);
+    const { verdict } = run(entry, at, straight.commands.commandOf(entry), newContext);
     if (isRejected(verdict)) reasons.set(at, verdict.reason);
     else if (verdict === null) reasons.set(at, 'the machine halted, for example because it ran out of stack');
     else applied.push(at);
     const until = at === commands.length - 1 ? Infinity : (straight.time ?? 0) + stepMs;
     for (let count = 0; count < maxDueInARow; count++) {
-      const due = straight.nextDue;
+      const due = straight.running.nextDue;
       if (due.kind !== 'scheduled' || due.at > until) break;
       const time = Math.max(due.at, straight.time ?? 0);
       const dueEntry = history.dueEntry(at, time - (straight.time ?? 0), time);

@@ -43,7 +43,7 @@ export function newReplica<State, Command, Result>(
 ): ReplicatedMachine<State, Command, Result> {
   const policy = machine.hasPeople === undefined ? openCommandPolicy : fixedAuthors;
   const replica = new ReplicatedMachine(machine, undefined, policy);
-  if (machine.hasDue?.(machine.version)) replica.dueSince = machine.version;
+  if (machine.hasDue?.(machine.version)) replica.running.dueSince = machine.version;
   const seal = currentSeal();
   if (seal) replica.sealing.state = { kind: 'sealed', seal };
   return replica;
@@ -92,6 +92,6 @@ export function outcomeOf<State, Command, Result>(
   const effect = replica.apply(entry, 'device');
   const verdict = effect?.kind === 'effect' ? effect.verdict : null;
   const isReducer = (machine as Partial<ReducerMachine<State, Command, Result>>).apply !== undefined;
-  const due = replica.nextDue.kind === 'scheduled' ? replica.nextDue : null;
+  const due = replica.running.nextDue.kind === 'scheduled' ? replica.running.nextDue : null;
   return { verdict, state: isReducer ? replica.state : null, due };
 }

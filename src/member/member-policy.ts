@@ -30,7 +30,7 @@ export interface PolicyContext {
   readonly raft: Raft;
   readonly machine: Pick<
     ReplicatedMachine<unknown, unknown, unknown>,
-    'requiresAccessControl' | 'isUnidentified' | 'version' | 'shared'
+    'requiresAccessControl' | 'running' | 'version' | 'shared'
   >;
   readonly peers: Pick<PeerReports, 'isAlwaysOn' | 'isAwaitingReportOf' | 'leadersVersionLimit' | 'linked'>;
   readonly clock: Pick<Clock, 'now'>;

@@ -3,7 +3,6 @@
  * show. So a change that is known to wait is not proposed first, and each is judged after those that wait already.
  */
 import { RaftError } from '../errors.ts';
-import { convertPayload } from '../machine/define/command-conversion.ts';
 import type { CommandPreview, SyncContext } from './context.ts';
 import type { KeptList } from './kept-list.ts';
 import { awaitsOwnRules, blockingError, commandOf, payloadOf } from './kept-rows.ts';
@@ -33,7 +32,7 @@ export function conversionError(context: SyncContext, command: unknown): RaftErr
   const running = runningVersion(context);
   if (running === null || running >= definition.version || !mayWait(context)) return null;
   const payload = payloadOf(context, command);
-  const converted = payload && machine.underSeal(() => convertPayload(definition, payload, running));
+  const converted = payload && machine.commands.convert(payload, running);
   return converted instanceof RaftError ? converted : null;
 }
 

@@ -1,8 +1,6 @@
 /** Converts between commands and kept rows, and decides what a row means to this page's code. */
 import { crc32c } from '../encoding/crc32c.ts';
 import { RaftError } from '../errors.ts';
-import { convertPayload } from '../machine/define/command-conversion.ts';
-import { decodeCommand, encodeCommand } from '../machine/log/log-command.ts';
 import type { KeptReview, KeptRow } from '../storage/kept-table.ts';
 import type { SyncContext } from './context.ts';
 
@@ -45,7 +43,7 @@ export function blockingError({ group }: SyncContext): RaftError | null {
 export function payloadOf({ group }: SyncContext, command: unknown): Uint8Array | undefined {
   try {
     // IndexedDB would store the whole pooled buffer of a view, with other commands in it.
-    return group.control.underSeal(() => encodeCommand(group.control.machine, command)).slice();
+    return group.control.commands.encode(command).slice();
   } catch {
     return undefined;
   }
@@ -53,13 +51,9 @@ export function payloadOf({ group }: SyncContext, command: unknown): Uint8Array 
 
 /** Returns a row's command in this code's version; null if it has none, or cannot be converted. */
 export function commandOf({ group }: SyncContext, { payload }: KeptRow): Readable | null {
-  const { machine } = group.control;
   if (payload === undefined) return null;
   try {
-    return group.control.underSeal(() => {
-      const converted = convertPayload(machine, payload, machine.version);
-      return converted instanceof RaftError ? null : decodeCommand(machine, converted);
-    });
+    return group.control.commands.decodeConverted(payload);
   } catch {
     return null;
   }
@@ -76,9 +70,8 @@ export function describeRow(context: SyncContext, row: KeptRow): string | undefi
   if (row.review?.text !== undefined) return row.review.text;
   const readable = commandOf(context, row);
   if (readable !== null) return describeCommand(context, readable.command);
-  const { control } = context.group;
   const { payload } = row;
-  const raw = payload && control.underSeal(() => decodeCommand(control.machine, payload));
+  const raw = payload && context.group.control.commands.decode(payload);
   return raw ? describeUnchecked(context, raw.command) : undefined;
 }
 

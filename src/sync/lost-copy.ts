@@ -3,7 +3,7 @@ import { crc32c } from '../encoding/crc32c.ts';
 import type { GroupCopy } from '../group/split.ts';
 import type { CopyAuthor } from '../host/copy-reading.ts';
 import type { GroupId, PersonId } from '../ids.ts';
-import { bodyAt, encodeCommand } from '../machine/log/log-command.ts';
+import { bodyAt } from '../machine/log/log-command.ts';
 import type { Authorship } from '../storage/retained-log.ts';
 import type { CopyContent, SyncContext } from './context.ts';
 import type { Fidelity } from './replay-copy.ts';
@@ -134,8 +134,7 @@ export class LostCopy {
   /** Leaves out the version, so that a new release does not offer a sent change again. */
   #digestOf(command: unknown): number {
     try {
-      const { control } = this.#context.group;
-      const payload = control.underSeal(() => encodeCommand(control.machine, command));
+      const payload = this.#context.group.control.commands.encode(command);
       return crc32c(bodyAt(payload, 0));
     } catch {
       // The schema refuses the command, which the user learns on adding it.

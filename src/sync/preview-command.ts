@@ -2,7 +2,6 @@
 import { asInvalid } from '../arguments.ts';
 import type { RaftError } from '../errors.ts';
 import { checkMayPropose } from '../group/replica.ts';
-import { encodeCommand } from '../machine/log/log-command.ts';
 import { rejectionError } from '../member/commands/proposal.ts';
 import type { CommandPreview, SomeGroup } from './context.ts';
 
@@ -31,10 +30,7 @@ export function startPreview(group: SomeGroup, rules: 'in-force' | 'upgraded'): 
     let payload: Uint8Array;
     try {
       checkMayPropose(replica);
-      payload =
-        rules === 'in-force'
-          ? machine.encode(command)
-          : machine.underSeal(() => encodeCommand(machine.definition, command));
+      payload = rules === 'in-force' ? machine.commands.encodeProposal(command) : machine.commands.encode(command);
     } catch (error) {
       return asInvalid(error);
     }

@@ -145,7 +145,7 @@ describe('the rules of a sealed group', () => {
   test('cannot write in `due`', () => {
     const due = (state: Uint8Array) => ({ at: state.fill(9).length, command: null });
     const log = new SingleLog(defineMachine({ ...first, due })).seal();
-    expect([log.replica.nextDue.kind, log.state]).toEqual(['failed', Uint8Array.of(1)]);
+    expect([log.replica.running.nextDue.kind, log.state]).toEqual(['failed', Uint8Array.of(1)]);
   });
 
   test('cannot write in `migrate`', () => {

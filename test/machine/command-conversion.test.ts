@@ -4,11 +4,12 @@ import { z } from 'zod';
 import { RaftError } from '../../src/errors.ts';
 import { convertPayload } from '../../src/machine/define/command-conversion.ts';
 import { defineByteMachine } from '../../src/machine/define/define-byte-machine.ts';
-import { decodeCommand, encodePayload, encodeUpgrade, versionOf } from '../../src/machine/log/log-command.ts';
+import { decodeCommand } from '../../src/machine/log/entries.ts';
+import { encodePayload, encodeUpgrade, versionOf } from '../../src/machine/log/log-command.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { encodeBounded } from '../../src/machine/data/plain-data.ts';
 import { defineMachine, type MachineOptions } from '../../src/machine/define/reducer.ts';
-import { placeholder } from '../../src/member/commands/command-versions.ts';
+import { placeholder } from '../../src/machine/log/disguises.ts';
 
 type Machine = MachineDefinition<unknown, unknown, unknown>;
 

@@ -89,7 +89,7 @@ describe('a byte machine', () => {
     expect(machine.state).toEqual({ length: 4 });
     expect(machine.outcomeOf('one' as never, 3)).toMatchObject({ verdict: { result: Uint8Array.of(0, 0, 3) } });
     expect(machine.outcomeOf('one' as never, 2)).toMatchObject({ verdict: { kind: 'rejected' } });
-    expect(machine.commandOf(commandEntry(tape(1), bytes(5), { index: 4 }))).toEqual(Uint8Array.of(5));
+    expect(machine.commands.commandOf(commandEntry(tape(1), bytes(5), { index: 4 }))).toEqual(Uint8Array.of(5));
   });
 
   test('receives a plain Uint8Array even if the log entry is a `Buffer`', () => {

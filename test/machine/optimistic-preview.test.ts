@@ -31,28 +31,28 @@ describe('an optimistic preview', () => {
     const preview = machine.preview();
     // No command was previewed yet, so the state is the same object.
     expect(preview.state).toBe(machine.state);
-    preview.apply(machine.encode({ add: 5 }), place);
+    preview.apply(machine.commands.encodeProposal({ add: 5 }), place);
     expect(preview.state).toEqual({ points: 6 });
     preview.apply(encodeUpgrade(second), place);
     expect(preview.state).toEqual({ points: 6 });
     // A command that cannot be reverted only takes effect after an upgrade.
-    expect(preview.apply(machine.encode({ add: -1 }), place).isCertain).toBe(false);
+    expect(preview.apply(machine.commands.encodeProposal({ add: -1 }), place).isCertain).toBe(false);
     expect(preview.state).toEqual({ points: 4 });
     expect(machine.state).toEqual({ points: 1 });
 
     machine.apply(callEntry(encodeUpgrade(second), { index: 2 }));
     const later = machine.preview();
-    later.apply(machine.encode({ add: 5 }), place);
+    later.apply(machine.commands.encodeProposal({ add: 5 }), place);
     expect(later.state).toEqual({ points: 11 });
   });
 
   test('of an empty group uses the machine version of the first previewed command', () => {
     const machine = new ReplicatedMachine(second);
     const older = machine.preview();
-    older.apply(new ReplicatedMachine(first).encode({ add: 5 }), place);
+    older.apply(new ReplicatedMachine(first).commands.encodeProposal({ add: 5 }), place);
     expect(older.state).toEqual({ points: 5 });
     const newer = machine.preview();
-    newer.apply(machine.encode({ add: 5 }), place);
+    newer.apply(machine.commands.encodeProposal({ add: 5 }), place);
     expect(newer.state).toEqual({ points: 10 });
     expect([machine.version, machine.state]).toEqual([null, { points: 0 }]);
   });
@@ -67,7 +67,7 @@ describe('an optimistic preview', () => {
     machine.apply(commandEntry(times, null, { index: 1, wallTime: 1000 }));
     const before = [...machine.snapshot()].map(String);
     const preview = machine.preview();
-    for (const time of [5000, 20]) preview.apply(machine.encode(null), { ...place, time });
+    for (const time of [5000, 20]) preview.apply(machine.commands.encodeProposal(null), { ...place, time });
     expect(preview.state).toEqual([1000, 5000, 5000]);
     expect([...machine.snapshot()].map(String)).toEqual(before);
     machine.apply(commandEntry(times, null, { index: 2, elapsedMs: 200 }));

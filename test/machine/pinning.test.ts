@@ -98,8 +98,8 @@ describe('a sign-up', () => {
     const replica = new ReplicatedMachine(machine);
     const effect = replica.apply(entry);
     if (effect?.kind !== 'effect' || effect.command === null) throw new Error('the entry had no effect');
-    expect(replica.describe(effect.command)).toMatchObject({ kind: 'applied', command: 'Ann' });
-    expect(replica.commandOf(entry)).toBe('Ann');
+    expect(replica.commands.describe(effect.command)).toMatchObject({ kind: 'applied', command: 'Ann' });
+    expect(replica.commands.commandOf(entry)).toBe('Ann');
     expect(warn).not.toHaveBeenCalled();
   });
 
@@ -206,7 +206,7 @@ test('a prediction is pinned, and is certain only if it reads neither global', (
 test('the schema validates a scheduled command at its due time', () => {
   const command = z.number().refine((at) => at === Date.now());
   const machine = defineMachine({ ...rulesOf(() => 0), pinned: true, command, due: () => ({ at: 7, command: 7 }) });
-  expect(new ReplicatedMachine(machine).nextDue).toMatchObject({ kind: 'scheduled', at: 7 });
+  expect(new ReplicatedMachine(machine).running.nextDue).toMatchObject({ kind: 'scheduled', at: 7 });
 });
 
 const release = (n: number) => ({ version: 1000 + n, fingerprint: `000000000${n}` });

@@ -2,13 +2,13 @@
 import { expect, test } from 'vitest';
 import { EditableMachine } from '../../src/features/development/editable-machine.ts';
 import { definePersistentMachine } from '../../src/features/persistent-machine/define-persistent-machine.ts';
-import { missingIds } from '../../src/machine/log/command-ids.ts';
+import { missingIds, isUnapplied } from '../../src/machine/log/command-ids.ts';
 import { defineByteMachine } from '../../src/machine/define/define-byte-machine.ts';
-import { duePayload, dueSession, switchPayload, switchSession } from '../../src/machine/log/due-entries.ts';
+import { duePayload, dueSession, haltingPayload, switchSession } from '../../src/machine/log/disguises.ts';
 import { encodeCommand, encodeUpgrade, sessionId } from '../../src/machine/log/log-command.ts';
 import type { ApplyContext, Due, MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine } from '../../src/machine/define/reducer.ts';
-import { isUnapplied, ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
+import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { checkMachine } from '../../src/machines/check-machine.ts';
 import { collectWarnings } from '../warnings.ts';
 import { callEntry, type EntryOptions } from './log.ts';
@@ -24,7 +24,7 @@ class Replica<State> {
     this.#code = code;
     this.machine = new ReplicatedMachine(code);
     this.apply(encodeUpgrade({ version: 1 }));
-    this.apply(switchPayload, { session: switchSession('a', 1, 0), ...switchOptions });
+    this.apply(haltingPayload, { session: switchSession('a', 1, 0), ...switchOptions });
   }
 
   apply(payload: Uint8Array, options: Partial<EntryOptions> = {}) {
@@ -48,7 +48,7 @@ class Replica<State> {
   }
 
   get problem(): string | null {
-    const next = this.machine.nextDue;
+    const next = this.machine.running.nextDue;
     return next.kind === 'failed' ? next.error.message : null;
   }
 }
@@ -182,9 +182,9 @@ test('hot reload replays due entries with the edited `due`, also from a snapshot
   replica.restart();
   expect(replica.machine.state).toBe(1);
   code.edit(once(2000));
-  expect(replica.machine).toMatchObject({ state: 0, nextDue: { at: 2000 } });
+  expect(replica.machine).toMatchObject({ state: 0, running: { nextDue: { at: 2000 } } });
   code.edit(counter(() => ({ at: 0, command: 0 })));
-  expect(replica.machine).toMatchObject({ state: 1, nextDue: { kind: 'failed' } });
+  expect(replica.machine).toMatchObject({ state: 1, running: { nextDue: { kind: 'failed' } } });
   expect(warnings).toEqual([expect.stringContaining('DUE_FAILED')]);
 });
 

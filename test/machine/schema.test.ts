@@ -59,10 +59,10 @@ describe.each(schemas)('a command schema written with %s', (_, schema) => {
 
   test('writes its defaults into the proposed command', () => {
     const replica = new ReplicatedMachine(machine);
-    replica.apply(callEntry(replica.encode({ item: 'nut' }), { index: 1 }));
-    replica.apply(callEntry(replica.encode({ item: 'egg', count: 1, note: 'brown' }), { index: 2 }));
+    replica.apply(callEntry(replica.commands.encodeProposal({ item: 'nut' }), { index: 1 }));
+    replica.apply(callEntry(replica.commands.encodeProposal({ item: 'egg', count: 1, note: 'brown' }), { index: 2 }));
     expect(replica.state).toEqual(['1 nut', '1 egg']);
-    expect(() => replica.encode({ item: 7 })).toThrow(/item/);
+    expect(() => replica.commands.encodeProposal({ item: 7 })).toThrow(/item/);
   });
 
   test('validates commands again before they are applied, and rejects invalid ones identically on every member', () => {
@@ -129,9 +129,9 @@ describe('a schema', () => {
 
   test('with an optional field treats `undefined` as a missing field', () => {
     const replica = new ReplicatedMachine(basket(zod));
-    const entry = callEntry(replica.encode({ item: 'egg', note: undefined }), { index: 1 });
+    const entry = callEntry(replica.commands.encodeProposal({ item: 'egg', note: undefined }), { index: 1 });
     expect(replica.apply(entry)).toMatchObject({ verdict: { kind: 'applied' } });
-    expect(replica.commandOf(entry)).toEqual({ item: 'egg', count: 1 });
+    expect(replica.commands.commandOf(entry)).toEqual({ item: 'egg', count: 1 });
   });
 
   test('that strips unknown fields does so before the command is proposed', () => {
@@ -156,13 +156,15 @@ describe('without a schema', () => {
     ['a typed array that is not a byte array', new Float64Array(2)],
   ])('a command that is not plain data is refused: %s', (_, command) => {
     const replica = new ReplicatedMachine(machine);
-    expect(() => replica.encode(command)).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }));
+    expect(() => replica.commands.encodeProposal(command)).toThrow(
+      expect.objectContaining({ code: 'INVALID_ARGUMENT' }),
+    );
   });
 
   test('a command is copied when it is encoded, and the machine receives a frozen copy', () => {
     const command = { list: [1, { two: 2 }], when: new Date(5), bytes: Uint8Array.of(1), none: null };
     const replica = new ReplicatedMachine(machine);
-    replica.apply(callEntry(replica.encode(command), { index: 1 }));
+    replica.apply(callEntry(replica.commands.encodeProposal(command), { index: 1 }));
     command.list.push(3);
     expect(replica.state).toEqual({ list: [1, { two: 2 }], when: new Date(5), bytes: Uint8Array.of(1), none: null });
     expect(Object.isFrozen((replica.state as typeof command).list)).toBe(true);

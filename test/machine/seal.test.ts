@@ -11,7 +11,7 @@ import {
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine, type ReducerMachine } from '../../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import { fencePayload, sealingUpgrade, sealSession } from '../../src/machine/log/seal-entries.ts';
+import { haltingPayload, sealingUpgrade, sealSession } from '../../src/machine/log/disguises.ts';
 import type { SealTerms } from '../../src/machine/environment/seal.ts';
 import { statelessMachine } from '../../src/machine/define/stateless-machine.ts';
 import { callEntry } from './log.ts';
@@ -64,7 +64,7 @@ class Log {
   }
 
   fence(versionLimit = maxVersion): unknown {
-    return this.add(fencePayload, versionLimit, sealSession('ann', 1, 0));
+    return this.add(haltingPayload, versionLimit, sealSession('ann', 1, 0));
   }
 
   seal(given: Partial<SealTerms> = {}): this {
@@ -113,7 +113,10 @@ describe('C33 a sealed group', () => {
     expect(seen).toEqual(['UTC', 4000]);
     for (const edited of [probe(), probe({ pinned: false, utc: false })]) {
       expect(log.replayedBy(edited).state).toEqual(seen);
-      expect(log.replayedBy(edited).regionUnder(log.replica.seal)).toEqual({ timeZone: 'UTC', locale: 'en-US' });
+      expect(log.replayedBy(edited).running.regionUnder(log.replica.seal)).toEqual({
+        timeZone: 'UTC',
+        locale: 'en-US',
+      });
     }
   });
 
@@ -213,7 +216,7 @@ describe('C34 the entries of a seal', () => {
       const restored = new ReplicatedMachine(machine);
       restored.restore(log.replica.snapshot());
       expect(restored.sealing.state).toEqual({ ...log.replica.sealing.state, kind });
-      expect([restored.version, restored.dueSince, restored.minDurableCopies]).toEqual([
+      expect([restored.version, restored.running.dueSince, restored.minDurableCopies]).toEqual([
         log.replica.version,
         null,
         null,

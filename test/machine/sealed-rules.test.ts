@@ -5,7 +5,7 @@ import { hostRegion, regionSignature } from '../../src/machine/environment/host-
 import { encodeCommand, maxVersion } from '../../src/machine/log/log-command.ts';
 import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import { fencePayload, sealingUpgrade, sealSession } from '../../src/machine/log/seal-entries.ts';
+import { haltingPayload, sealingUpgrade, sealSession } from '../../src/machine/log/disguises.ts';
 import type { GroupRegion } from '../../src/machine/environment/seal.ts';
 import { fullTier } from '../cases.ts';
 import { callEntry } from './log.ts';
@@ -23,7 +23,7 @@ function run(read: () => unknown, region: Partial<GroupRegion> = {}) {
   const replica = new ReplicatedMachine(machine);
   const session = sealSession('ann', 1, 0);
   const terms = { ...hostRegion(), ...region, seed: [1, 2], options: null } as const;
-  replica.apply(callEntry(fencePayload, { index: 1, session, sequence: 1, versionLimit: maxVersion }));
+  replica.apply(callEntry(haltingPayload, { index: 1, session, sequence: 1, versionLimit: maxVersion }));
   replica.apply(callEntry(sealingUpgrade(1, terms), { index: 2, session, sequence: 2, versionLimit: 1 }));
   const effect = replica.apply(callEntry(encodeCommand(machine, null), { index: 3, sequence: 1, versionLimit: 1 }));
   return { effect, state: replica.state };

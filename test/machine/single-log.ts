@@ -4,7 +4,7 @@ import { encodeBounded } from '../../src/machine/data/plain-data.ts';
 import { encodePayload, maxVersion, type SessionId } from '../../src/machine/log/log-command.ts';
 import type { CommandOutcome, MachineDefinition } from '../../src/machine/machine.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import { fencePayload, sealingUpgrade, sealSession } from '../../src/machine/log/seal-entries.ts';
+import { haltingPayload, sealingUpgrade, sealSession } from '../../src/machine/log/disguises.ts';
 import type { SealTerms } from '../../src/machine/environment/seal.ts';
 import { alice, callEntry } from './log.ts';
 
@@ -27,7 +27,7 @@ export class SingleLog<State, Command, Result> {
 
   seal(): this {
     const session = sealSession('ann', 1, 0);
-    this.#add(fencePayload, session, 1, maxVersion);
+    this.#add(haltingPayload, session, 1, maxVersion);
     this.#add(sealingUpgrade(1, sealTerms), session, 2, 1);
     if (this.replica.seal === null) throw new Error('the seal has not taken effect');
     return this;

@@ -119,7 +119,7 @@ describe('a machine with `utc`', () => {
     const machine = defineMachine({ ...rules, ...inUtc, command: onlyInUtc });
     const context = new CommandContext({ index: 1, term: 1 }, 0, 0, alice, 1);
     expect(machine.create(1).fork?.().apply(machine.encode(1), context).result).toBe(0);
-    expect(new ReplicatedMachine(machine).commandOf(commandEntry(machine, 1, { index: 1 }))).toBe(1);
+    expect(new ReplicatedMachine(machine).commands.commandOf(commandEntry(machine, 1, { index: 1 }))).toBe(1);
     expect(checkMachine(machine, [1, 2])).toMatchObject({ rejected: 0, divergences: [] });
     expect(machine.apply([], 1, undefined as never).result).toBe(0);
   });

@@ -242,30 +242,32 @@ describe('a proposal', () => {
 
   test('keeps the version of the code that wrote it, whichever version the group runs', () => {
     const machine = new ReplicatedMachine(second);
-    expect(versionOf(machine.encode({ add: 1 }))).toBe(2);
+    expect(versionOf(machine.commands.encodeProposal({ add: 1 }))).toBe(2);
     machine.apply(add(1));
-    expect(versionOf(machine.encode({ add: 1 }))).toBe(2);
+    expect(versionOf(machine.commands.encodeProposal({ add: 1 }))).toBe(2);
     machine.apply(move(2, second));
-    expect(versionOf(machine.encode({ reset: true }))).toBe(2);
+    expect(versionOf(machine.commands.encodeProposal({ reset: true }))).toBe(2);
   });
 
   test('is refused while the group runs a version that the code does not contain', () => {
     const machine = new ReplicatedMachine(third);
     machine.apply(commandEntry(second, { add: 1 }, { index: 1 }));
-    expect(() => machine.encode({ add: 1 })).toThrow(expect.objectContaining({ code: 'VERSION_NOT_IN_FORCE' }));
+    expect(() => machine.commands.encodeProposal({ add: 1 })).toThrow(
+      expect.objectContaining({ code: 'VERSION_NOT_IN_FORCE' }),
+    );
     expect(machine.state.points).toBe(2);
     machine.apply(move(2, third));
-    machine.apply(callEntry(machine.encode({ add: 1 }), { index: 3 }));
+    machine.apply(callEntry(machine.commands.encodeProposal({ add: 1 }), { index: 3 }));
     expect(machine.state.points).toBe(5);
   });
 
   test('of an older version is decoded by `commandOf`, which returns null for entries that are not commands', () => {
     const machine = new ReplicatedMachine(second);
-    expect(machine.commandOf(add(1))).toEqual({ add: 1 });
-    expect(machine.commandOf(move(1, second))).toBeNull();
-    expect(machine.commandOf({ index: 1, term: 1, kind: 'empty', data: new Uint8Array() })).toBeNull();
+    expect(machine.commands.commandOf(add(1))).toEqual({ add: 1 });
+    expect(machine.commands.commandOf(move(1, second))).toBeNull();
+    expect(machine.commands.commandOf({ index: 1, term: 1, kind: 'empty', data: new Uint8Array() })).toBeNull();
     const noCall = callEntry(Uint8Array.of(9, 9, 9), { index: 1 });
-    expect([machine.commandOf(noCall), machine.apply(noCall)]).toEqual([null, null]);
+    expect([machine.commands.commandOf(noCall), machine.apply(noCall)]).toEqual([null, null]);
   });
 
   test('that is damaged has no effect', () => {

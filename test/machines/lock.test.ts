@@ -11,10 +11,10 @@ test.each([
   { op: 'leave', name: 'door' },
 ])('a sender refuses $op without an owner', (command) => {
   const { replica } = new SingleLog(lock());
-  expect(() => replica.encode(command)).toThrow(
+  expect(() => replica.commands.encodeProposal(command)).toThrow(
     expect.objectContaining({ code: 'INVALID_ARGUMENT', message: expect.stringContaining('`owner`') as string }),
   );
-  expect(() => replica.encode({ ...command, owner: 'ann' })).not.toThrow();
+  expect(() => replica.commands.encodeProposal({ ...command, owner: 'ann' })).not.toThrow();
 });
 
 test.each([true, false])('a stored command without an owner belongs to its proposer, if sealed: %s', (isSealed) => {

@@ -1,7 +1,7 @@
 /** Scheduled commands on real servers, and beside the pages and servers of the previous release. */
 import { expect, onTestFinished, test } from 'vitest';
 import { signalingOf } from '../../src/identity/invite.ts';
-import { switchPayload, switchSession } from '../../src/machine/log/due-entries.ts';
+import { haltingPayload, switchSession } from '../../src/machine/log/disguises.ts';
 import { encodeUpgrade } from '../../src/machine/log/log-command.ts';
 import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
@@ -53,9 +53,9 @@ test('C12 the switch has the same snapshot as in the previous release', () => {
   const old = new released.ReplicatedMachine(released.defineMachine(withDue));
   for (const machine of [current, old]) {
     machine.apply(callEntry(encodeUpgrade(timers), { index: 1 }));
-    machine.apply(callEntry(switchPayload, { index: 2, sequence: 1, session: switchSession('a', 1, 0) }));
+    machine.apply(callEntry(haltingPayload, { index: 2, sequence: 1, session: switchSession('a', 1, 0) }));
   }
-  expect(current.isDueEnabled).toBe(true);
+  expect(current.running.isDueEnabled).toBe(true);
   expect(current.snapshot()).toEqual(old.snapshot());
 });
 
@@ -68,7 +68,7 @@ test('C12 an owner sends the switch before its upgrade, and a feed has the due c
   const page = await (await visitor()).join(machine, backend.invite);
   const upgraded = new Promise((resolve) => {
     const { machine: replicated } = page.control.replica().member.components;
-    page.on('status', () => replicated.version === 2 && resolve(replicated.isDueEnabled));
+    page.on('status', () => replicated.version === 2 && resolve(replicated.running.isDueEnabled));
   });
   await backend.upgrade();
   backend.close();

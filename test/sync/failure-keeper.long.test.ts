@@ -6,7 +6,7 @@ import { forgetUnused } from '../../src/host/forget-unused.ts';
 import { MemberOutbox } from '../../src/host/member-outbox.ts';
 import { lossesInMemory } from '../../src/host/signing-out.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
-import { decodeCommand } from '../../src/machine/log/log-command.ts';
+import { decodeCommand } from '../../src/machine/log/entries.ts';
 import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { hasKeptChanges } from '../../src/storage/kept-table-of.ts';
 import { loadFrom, resultOf } from '../../src/storage/storage.ts';

@@ -98,7 +98,7 @@ export class CommandRecorder {
   update(): readonly CommandRow[] {
     const { machine } = this.#group.control.replica().member.components;
     const describe = (command: AppliedCommand, ...states: [unknown, unknown]): SeenCommand => ({
-      committed: machine.describe(command),
+      committed: machine.commands.describe(command),
       states,
     });
     if (this.#fresh.length > 0) this.#add(this.#fresh.splice(0).map((given) => describe(...given)));

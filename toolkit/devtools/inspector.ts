@@ -188,7 +188,7 @@ function inspectorClass(): CustomElementConstructor {
       const { role, term, vote, leader, commit, applied, durable, log, progress } = member;
       const { members } = group.status().member;
       const entries = group.log(shownEntries).map(({ index, term: of, command }) => {
-        // The trace labels the fence and the seal.
+        // The trace labels the library's own entries.
         const traced = log.entries[index - log.start.index - 1];
         const label = traced?.kind === 'command' ? traced.text : undefined;
         const text = command === null ? label : textOf(command, 40);

@@ -7,7 +7,7 @@ import { type Random, seededRandom } from '../../src/core/random.ts';
 import type { Index } from '../../src/core/types.ts';
 import { RaftError } from '../../src/errors.ts';
 import { hostOf } from '../../src/ids.ts';
-import { maxMinimum } from '../../src/machine/log/compatibility.ts';
+import { maxMinimum } from '../../src/machine/log/disguises.ts';
 import type { AnyGroup } from './faults/fault-context.ts';
 import type { Plan } from './plan.ts';
 

@@ -6,14 +6,14 @@
 import { decodeConfiguration } from '../../src/core/configuration.ts';
 import type { TraceContext, TraceDetail, TraceEvent } from '../../src/core/trace.ts';
 import type { Entry, EntryKind, Index, Message, NodeId, Term } from '../../src/core/types.ts';
-import { sealText } from './seal-text.ts';
+import { entryLabel } from './entry-label.ts';
 
 /** A log entry without its payload. */
 export interface EntryRecord {
   readonly index: Index;
   readonly term: Term;
   readonly kind: EntryKind;
-  /** The voters of a configuration, the label of an upgrade or a seal, or the command as text if that is known. */
+  /** The voters of a configuration, the label of an entry of the library, or the command as text if that is known. */
   readonly text?: string;
 }
 
@@ -155,7 +155,7 @@ export function eventRecord(event: TraceEvent, at: number, textOf: TextOf = () =
 
 function entryRecord(entry: Entry, textOf: TextOf): EntryRecord {
   const { index, term, kind } = entry;
-  const text = textOf(entry) ?? (kind === 'configuration' ? votersText(entry) : sealText(entry));
+  const text = textOf(entry) ?? (kind === 'configuration' ? votersText(entry) : entryLabel(entry));
   return { index, term, kind, ...(text !== undefined && { text }) };
 }
 

@@ -51,7 +51,7 @@ export interface CalendarInit {
 /** See `CalendarInit.stampedAt`. */
 export function stampedAtIn({ components }: Pick<Member<unknown, never, unknown>, 'components'>): number | null {
   const { raft, machine, applier } = components;
-  const entry = machine.isDueEnabled ? raft.entryAt(applier.lastCommand) : undefined;
+  const entry = machine.running.isDueEnabled ? raft.entryAt(applier.lastCommand) : undefined;
   return (entry && proposalIn(entry))?.wallTime ?? null;
 }
 

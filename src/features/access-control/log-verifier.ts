@@ -5,7 +5,7 @@ import type { HostSigner } from '../../identity/host-keys.ts';
 import { carriesRights, isMerge, rightsEntryOffset } from '../../identity/rights-recovery.ts';
 import type { GroupId } from '../../ids.ts';
 import type { Proof } from '../../machine/apply/command-policy.ts';
-import { dueSession } from '../../machine/log/due-entries.ts';
+import { dueSession } from '../../machine/log/disguises.ts';
 import { sessionId } from '../../machine/log/log-command.ts';
 import { WebCryptoKeys } from './keys/device-keys.ts';
 import { authenticateEntry, headOf } from './member/entry-proofs.ts';

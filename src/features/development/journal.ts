@@ -6,7 +6,7 @@ import type { NodeId } from '../../core/types.ts';
 import { FieldReader } from '../../encoding/field-reader.ts';
 import { decode, encode } from '../../encoding/msgpack.ts';
 import type { PersonId } from '../../ids.ts';
-import { dueContext } from '../../machine/log/due-entries.ts';
+import { dueContext } from '../../machine/apply/schedule.ts';
 import type { ApplyContext } from '../../machine/machine.ts';
 import { decodeSeal, encodeSeal, type Seal } from '../../machine/environment/seal.ts';
 

@@ -123,9 +123,9 @@ export class StateWatch {
 
   #capture(index: Index): void {
     const { machine } = this.#replica.member.components;
-    const { version, erasedAt, isUnidentified } = machine;
+    const { version, erasedAt, running } = machine;
     const instance = machine.forkInstance();
-    if (version === null || isUnidentified || instance === undefined) return;
+    if (version === null || running.isUnidentified || instance === undefined) return;
     const { form, stateBytes: bytes = 0 } = instance.inner ?? instance;
     const at = Math.floor(this.#clock.wallTime());
     const { isSecondary } = this.#replica;

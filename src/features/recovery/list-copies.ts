@@ -1,11 +1,8 @@
 /** Implements `group.listCopies`: finds the copies in which this host has retained a replaced log (I4). */
 import type { Entry } from '../../core/types.ts';
-import { RaftError } from '../../errors.ts';
 import type { GroupCopy } from '../../group/split.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
-import { convertPayload } from '../../machine/define/command-conversion.ts';
 import { proposalIn } from '../../machine/log/command-ids.ts';
-import { decodeCommand } from '../../machine/log/log-command.ts';
 import { entriesOf, type GroupRecord, storeOf } from '../../storage/database.ts';
 
 /** @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, or the reason why the group has stopped */
@@ -46,17 +43,14 @@ async function describe(context: FeatureContext, copy: GroupRecord): Promise<Gro
 
 /** Returns `GroupCopy.commands`, each with its entry. */
 export function lostCommands(
-  { machine, group }: Pick<FeatureContext, 'machine' | 'group'>,
+  { group }: Pick<FeatureContext, 'group'>,
   copy: GroupRecord,
   entries: readonly Entry[],
 ): { readonly entry: Entry; readonly command: never }[] {
   const lost = new Set(copy.lost?.indexes);
   return entries.flatMap((entry) => {
     const proposal = lost.has(entry.index) ? proposalIn(entry) : null;
-    const decoded = group.control.underSeal(() => {
-      const payload = proposal && convertPayload(machine, proposal.payload, machine.version);
-      return payload === null || payload instanceof RaftError ? null : decodeCommand(machine, payload);
-    });
+    const decoded = proposal && group.control.commands.decodeConverted(proposal.payload);
     return decoded === null ? [] : [{ entry, command: decoded.command }];
   });
 }

@@ -2,15 +2,15 @@
 import type { Entry } from '../../core/types.ts';
 import type { AnyMachine } from '../../host/feature.ts';
 import type { CommandPolicy } from '../../machine/apply/command-policy.ts';
-import { decodeCommand, decodePayload, type SessionId } from '../../machine/log/log-command.ts';
-import { isUnapplied } from '../../machine/replicated-machine.ts';
-import { isSealSession } from '../../machine/log/seal-entries.ts';
+import { type SessionId } from '../../machine/log/log-command.ts';
+import { isUnapplied, type History, missingIds, proposalIn } from '../../machine/log/command-ids.ts';
+import { isLibrarySession } from '../../machine/log/disguises.ts';
 import type { LogEntry, LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
-import { type History, missingIds, proposalIn } from '../../machine/log/command-ids.ts';
 import { digestOfState } from '../../member/snapshots/replay-check.ts';
 import type { LostEntries } from '../../storage/retained-log.ts';
 import type { StoredDigest } from '../../storage/storage.ts';
+import { decodeEntry } from '../../machine/log/entries.ts';
 
 /** Returns how far a member has applied its log. */
 export function progressOf({ appliedIndex, savedCommit, components }: Member<unknown, never, unknown>): LogProgress {
@@ -27,10 +27,9 @@ export function digestOf(code: AnyMachine, { components }: Member<unknown, never
 
 /** Each side of a split has such entries, even if nobody has written there. */
 function isAutomatic(entry: Entry, policy: CommandPolicy): boolean {
-  const proposal = proposalIn(entry);
+  const content = decodeEntry(entry)?.content;
   try {
-    const payload = proposal && decodePayload(proposal.payload);
-    return payload?.kind === 'access-control' && policy.isAutomatic?.(payload.body) === true;
+    return content?.kind === 'access-control' && policy.isAutomatic?.(content.body) === true;
   } catch {
     return false;
   }
@@ -44,7 +43,7 @@ function hasAllMissing({ sessions, entries }: History, lastOf: (session: Session
   // Compaction removes a prefix of the log, so a session that has its first missing proposal has the later ones too.
   return sessions.every(([session, last]) => {
     const firstMissing = lastOf(session as SessionId) + 1;
-    return firstMissing > last || isSealSession(session) || logged.has(`${session}#${firstMissing}`);
+    return firstMissing > last || isLibrarySession(session) || logged.has(`${session}#${firstMissing}`);
   });
 }
 
@@ -65,14 +64,14 @@ function missingCommands<Command>(
   const isUnrecorded = (entry: Entry): boolean =>
     entry.index <= other.applied &&
     isUnapplied(entry, (session) => sessions.get(session) ?? 0) &&
-    machine.commandOf(entry) === null;
+    machine.commands.commandOf(entry) === null;
   const isLost = (entry: Entry): boolean =>
     isUnapplied(entry, lastOf) && !isUnrecorded(entry) && !isAutomatic(entry, machine.policy);
   const missing = entries.filter(isLost);
   if (missing.length === 0 && hasAllMissing({ sessions: other.sessions, entries }, lastOf)) return null;
   return missing.map((entry) => {
     const { index, term } = entry;
-    return { index, term, committed: index <= other.commit, command: machine.commandOf(entry) };
+    return { index, term, committed: index <= other.commit, command: machine.commands.commandOf(entry) };
   });
 }
 
@@ -87,8 +86,8 @@ export function lostIds(
 
 /** Returns whether an entry has a command of the application, of any machine version. */
 function hasCommand(entry: Entry): boolean {
-  const proposal = proposalIn(entry);
-  return proposal !== null && decodeCommand({ decode: (body) => body }, proposal.payload) !== null;
+  const content = decodeEntry(entry)?.content;
+  return content?.kind === 'command' && !content.isPlaceholder;
 }
 
 /** Returns the result of `missingCommands` in the form in which the retained log's record stores it. */

@@ -6,8 +6,9 @@
  */
 import type { RaftError } from '../../errors.ts';
 import { mayRequired, previousRequired, releaseRequired, upgradeRequired } from './group-version.ts';
-import { type DecodedHeader, type DecodedPayload, isLogOnly, type SessionId } from '../log/log-command.ts';
+import { type DecodedHeader, isLogOnly, type SessionId } from '../log/log-command.ts';
 import type { MachineDefinition } from '../machine.ts';
+import type { EntryContent } from '../log/entries.ts';
 
 type Definition = Pick<MachineDefinition<unknown, unknown, unknown>, 'version' | 'hasPeople' | 'forProposals'>;
 
@@ -21,7 +22,7 @@ export function definesMay(definition: Definition, version: number): boolean | n
   return definition.hasPeople(definition.forProposals(version).version) ? null : false;
 }
 
-/** The parts of `ReplicatedMachine` that describe the group's code. */
+/** The parts of `RunningVersion` that describe the group's code. */
 interface GroupCode {
   readonly definition: Definition;
   readonly isUnidentified: boolean;
@@ -50,8 +51,8 @@ export class AccessControlStart {
    * command until the policy is enabled.
    * @param version the machine version that the group runs, or would start with
    */
-  isRequiredFor(version: number, head: DecodedHeader, payload: DecodedPayload | null): boolean | null | RaftError {
-    const system = payload?.kind === 'access-control' && !head.isSigned ? payload : null;
+  isRequiredFor(version: number, head: DecodedHeader, content: EntryContent): boolean | null | RaftError {
+    const system = content.kind === 'access-control' && !head.isSigned ? content : null;
     // A proposer that has applied nothing yet can send the command too early, for the version that the leader allows.
     const isAtStart = system !== null && this.#isVersionNew && Math.max(system.version, head.versionLimit) <= version;
     if (isLogOnly(this.#definition.version)) {
@@ -74,7 +75,7 @@ export class AccessControlStart {
    * version then halts, before it accepts an unsigned command that the others would ignore.
    * @param system names the version that its proposer has assumed for a new group, or else 1
    */
-  #startsUnidentified(version: number, system: DecodedPayload | null): boolean | RaftError {
+  #startsUnidentified(version: number, system: { readonly version: number } | null): boolean | RaftError {
     if (system === null || system.version > version) return false;
     const { version: own, hasPeople } = this.#definition;
     if (version > own) return upgradeRequired(version, own);

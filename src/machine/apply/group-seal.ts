@@ -1,18 +1,14 @@
 /**
- * The replicated state of a group's seal, which `ReplicatedMachine` advances. It never goes back:
+ * The replicated state of a group's seal, which `RunningVersion` advances. It never goes back:
  *
  * 1. **Open.** The log means what it does to 1.0.0-rc.2, which may share the group.
  * 2. **Fenced.** That release has halted. The rules still run as their code's options say.
  * 3. **Sealed.** The rules run under a `Seal`. Each later upgrade replaces only its options.
  */
 import type { Index } from '../../core/types.ts';
-import type { SessionId } from '../log/log-command.ts';
 import { decodeTerms, type Seal } from '../environment/seal.ts';
 
 export type SealState = { readonly kind: 'open' | 'fenced' } | { readonly kind: 'sealed'; readonly seal: Seal };
-
-/** Starts the session in which a server's restore upgrades a group. */
-export const restoreSession = 'restore';
 
 export class GroupSeal {
   state: SealState = { kind: 'open' };
@@ -47,9 +43,9 @@ export class GroupSeal {
   }
 
   /** Puts the result of `after` in force. */
-  upgraded(seal: Seal | null, session: SessionId): void {
+  upgraded(seal: Seal | null, isFromRestore: boolean): void {
     if (seal !== null) this.state = { kind: 'sealed', seal };
-    else if (session.startsWith(`${restoreSession}@`)) this.unused = 'restored';
+    else if (isFromRestore) this.unused = 'restored';
   }
 
   commandApplied(): void {

@@ -13,8 +13,7 @@
  */
 import { RaftError } from '../../errors.ts';
 import { reasonOf } from '../log/committed-command.ts';
-import { isReservedVersion } from '../log/compatibility.ts';
-import type { DecodedPayload } from '../log/log-command.ts';
+import type { EntryContent } from '../log/entries.ts';
 import { firstReleaseVersion } from '../releases/fingerprint.ts';
 
 /** Creates the error for a member whose machine version (`own`) is older than the `version` that the group runs. */
@@ -87,14 +86,22 @@ export function migrationFailed(from: number, to: number, cause: unknown): RaftE
 }
 
 /**
- * Returns the machine version that the group runs after `payload` is applied, assuming that the machine does not throw.
+ * Returns the machine version that the group runs after an entry, assuming that the machine does not throw.
  * @param running the current version; null before the first proposal
  * @param limit the entry's `versionLimit`
  */
-export function versionAfter(running: number | null, limit: number, payload: DecodedPayload): number {
+export function versionAfter(running: number | null, limit: number, content: EntryContent): number {
   const version = running ?? limit;
-  const upgrades = payload.kind === 'upgrade' && payload.version <= limit && !isReservedVersion(payload.version);
-  return upgrades ? Math.max(version, payload.version) : version;
+  switch (content.kind) {
+    // A fence or a halt that does not take effect is the upgrade that it looks like.
+    case 'upgrade':
+    case 'seal':
+    case 'fence':
+    case 'halt':
+      return content.version <= limit ? Math.max(version, content.version) : version;
+    default:
+      return version;
+  }
 }
 
 /** Starts the rejection reason that sessions and snapshots store, so it must not change. */

@@ -2,11 +2,21 @@
  * Decides which command is due, for the apply loop and for the replay of development mode. The machine's `due` derives
  * that from the state. The only further state is the `Streak`, which keeps a due command from looping (C11).
  */
+import type { Entry, NodeId } from '../../core/types.ts';
 import { crc32c } from '../../encoding/crc32c.ts';
 import { RaftError } from '../../errors.ts';
+import type { PersonId } from '../../ids.ts';
 import { isExhaustion, isPinFailure } from '../environment/local-failures.ts';
 import { reasonOf } from '../log/committed-command.ts';
-import type { ApplyContext, Due, DueSource, MachineInstance, NextDue } from '../machine.ts';
+import type { Author } from '../author.ts';
+import {
+  type ApplyContext,
+  CommandContext,
+  type Due,
+  type DueSource,
+  type MachineInstance,
+  type NextDue,
+} from '../machine.ts';
 
 /** Consecutive due commands, none of which was due later than the first. This is replicated state. */
 export interface Streak {
@@ -47,6 +57,21 @@ function failed(problem: string, cause?: unknown): NextDue {
   const detail = cause === undefined ? '' : ` (${reasonOf(cause)})`;
   const message = `${problem}${detail}: no scheduled command runs until \`due\` returns another time or command`;
   return { kind: 'failed', error: new RaftError('DUE_FAILED', message, { cause }) };
+}
+
+/** Replaces the proposer in a due entry's header, which is not authenticated. */
+const dueProposer = 'due' as NodeId;
+
+/** No user has an empty id, and no user with this role may propose commands. */
+const dueAuthor: Author = Object.freeze({ id: '' as PersonId, role: 'server' });
+
+/** Returns the context in which the machine applies a due command. */
+export function dueContext(
+  entry: Pick<Entry, 'index' | 'term'>,
+  { time, wallTime, version }: Pick<ApplyContext, 'time' | 'wallTime' | 'version'>,
+  hasAuthor: boolean,
+): ApplyContext {
+  return new CommandContext(entry, time, wallTime, dueProposer, version, hasAuthor ? dueAuthor : undefined, true);
 }
 
 export class Schedule implements DueSource {

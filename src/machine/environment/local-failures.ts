@@ -28,3 +28,10 @@ export function isExhaustion(cause: unknown): boolean {
   const isEngineError = cause instanceof RangeError || (cause instanceof Error && cause.name === 'InternalError');
   return isEngineError && exhaustion.test(cause.message);
 }
+
+/** Creates the error for a `cause` that `isExhaustion` accepts. */
+export function exhausted(action: string, cause: unknown): RaftError {
+  const remedy = 'reload with a machine that needs less stack and memory';
+  const message = `the machine ran out of stack or memory when ${action} (${String(cause)}): ${remedy}`;
+  return new RaftError('MACHINE_EXHAUSTED', message, { cause });
+}

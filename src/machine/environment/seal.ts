@@ -1,7 +1,7 @@
 /**
  * The seal: what a group has recorded about the environment of its rules, so that a command has one outcome on every
  * member and at every replay (C33). Entries before the seal run as their code's options say. `group-seal.ts` tracks it
- * through the log, and `rules-scope.ts` puts it in force.
+ * through the log, and `run-rules.ts` puts it in force.
  */
 import type { Index } from '../../core/types.ts';
 import { FieldReader } from '../../encoding/field-reader.ts';

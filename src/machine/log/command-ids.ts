@@ -4,7 +4,8 @@
  */
 import type { Entry } from '../../core/types.ts';
 import { decodeLogCommand, isCommand, type LogCommand, type SessionId } from './log-command.ts';
-import { isSealSession } from './seal-entries.ts';
+import { isLibrarySession } from './disguises.ts';
+import { decodeEntry } from './entries.ts';
 
 /** Decodes the proposal in an entry. Returns null if it has none, or is malformed. */
 export function proposalIn({ kind, data }: Entry): LogCommand | null {
@@ -35,7 +36,7 @@ export function missingIds({ sessions, entries }: History, lastOf: (session: Ses
   }
   const ids: string[] = [];
   for (const [session, end] of ends) {
-    if (isSealSession(session)) continue;
+    if (isLibrarySession(session)) continue;
     let first = lastOf(session as SessionId) + 1;
     const gaps = [...(operations.get(session) ?? [])].filter((sequence) => sequence >= first && sequence <= end);
     for (const gap of [...gaps.sort((one, other) => one - other), end + 1]) {
@@ -47,3 +48,12 @@ export function missingIds({ sessions, entries }: History, lastOf: (session: Ses
 }
 
 export const isCommandId = (text: string): text is string => /^[ -~]{1,64}#\d{1,16}(-\d{1,16})?$/.test(text);
+
+/**
+ * Returns whether the entry, which may come from another replica's log, holds a proposal that has not taken effect in a
+ * state whose sessions have reached the sequence numbers that `lastOf` returns.
+ */
+export function isUnapplied(entry: Entry, lastOf: (session: SessionId) => number): boolean {
+  const head = decodeEntry(entry)?.head;
+  return head !== undefined && !isLibrarySession(head.session) && head.sequence > lastOf(head.session);
+}

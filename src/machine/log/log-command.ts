@@ -6,7 +6,6 @@
 import type { Index, NodeId } from '../../core/types.ts';
 import { ByteReader, ByteWriter } from '../../encoding/byte-fields.ts';
 import { orInvalid } from '../../arguments.ts';
-import { isReservedVersion, versionForMinimum } from './compatibility.ts';
 
 /**
  * Identifies a client session. It ends with `@` and a log index that was committed when the session was opened; see
@@ -178,11 +177,10 @@ export const anyVersion = 0xffff;
  */
 export const isLogOnly = (machineVersion: number | null | undefined): boolean => machineVersion === anyVersion;
 
+/** A payload as it is stored. `decodeEntry` tells what it means. */
 export type DecodedPayload =
   | { readonly kind: 'command'; readonly version: number; readonly body: Uint8Array }
-  /** An operation that the library applies instead of the machine (`access-control/table/operations.ts`). */
   | { readonly kind: 'access-control'; readonly version: number; readonly body: Uint8Array }
-  /** Upgrades the group to this machine version. With encoded `SealTerms`, it also seals it (`seal-entries.ts`). */
   | { readonly kind: 'upgrade'; readonly version: number; readonly terms?: Uint8Array };
 
 /** The size of a payload's header: one byte for the kind and two for the machine version. */
@@ -228,24 +226,9 @@ export function versionOf(payload: Uint8Array): number {
   return versionAt(payload, 1);
 }
 
-export function isUpgrade(payload: Uint8Array): boolean {
-  return payload[0] === codes.upgrade && !setsMinimum(payload);
-}
-
 /** Returns whether a payload encoded by `encodePayload` is a command of the application. */
 export function isCommand(payload: Uint8Array): boolean {
   return payload[0] === codes.command;
-}
-
-export function encodeMinimum(copies: number): Uint8Array {
-  return encodeUpgrade({ version: versionForMinimum(copies) });
-}
-
-/** Returns whether a payload, which may be signed, sets `minDurableCopies`. */
-export function setsMinimum(payload: Uint8Array): boolean {
-  const at = payload[0] === signedMarker ? 1 + proofBytes : 0;
-  const isBare = payload[at] === codes.upgrade && payload.length === at + headerBytes;
-  return isBare && isReservedVersion(versionAt(payload, at + 1));
 }
 
 function versionAt(bytes: Uint8Array, at: number): number {
@@ -286,21 +269,6 @@ export function encodeCommand(
 ): Uint8Array {
   const body = orInvalid(() => machine.encode(command), 'the command cannot be proposed: ');
   return encodePayload({ kind: 'command', version: machine.version, body });
-}
-
-/** Decodes the command in a payload. Returns null if the payload is not a command or cannot be decoded. */
-export function decodeCommand<Command>(
-  machine: { decode(body: Uint8Array, version: number): Command },
-  bytes: Uint8Array,
-): { readonly command: Command } | null {
-  try {
-    const payload = decodePayload(bytes);
-    // A placeholder has a version that no machine has. A byte machine would decode it as an empty command.
-    if (payload.kind !== 'command' || payload.version === maxVersion) return null;
-    return { command: machine.decode(payload.body, payload.version) };
-  } catch {
-    return null;
-  }
 }
 
 export function encodeUpgrade({ version }: { readonly version: number }): Uint8Array {

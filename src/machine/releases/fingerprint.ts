@@ -6,7 +6,7 @@
  * - An upgrade has no body, so the id of its session names the release of the page that sends it.
  * - The first section of the machine's part of a snapshot is a tag.
  */
-import type { DecodedPayload, SessionId } from '../log/log-command.ts';
+import type { SessionId } from '../log/log-command.ts';
 
 /** Ten hexadecimal digits. */
 export type Fingerprint = string & { readonly __brand: 'Fingerprint' };
@@ -69,47 +69,4 @@ export interface ReleaseClaim {
   readonly fingerprint: Fingerprint | null;
   /** Whether the entry starts this version in place of an earlier one. */
   readonly isUpgrade: boolean;
-}
-
-/**
- * Returns the claim of an entry; null if the entry does not depend on the code of `after`.
- * @param running the machine version before the entry
- * @param after the machine version after it
- * @param dueFrom the version from which the entry enables `due`, if it is that switch
- */
-export function claimOf(
-  session: SessionId,
-  payload: DecodedPayload,
-  running: number,
-  after: number,
-  dueFrom: number | null,
-): ReleaseClaim | null {
-  if (payload.kind === 'access-control' || (dueFrom ?? payload.version) !== after) return null;
-  if (payload.kind === 'command') return { version: after, fingerprint: taggedRelease(payload.body), isUpgrade: false };
-  const fingerprint = markedRelease(session);
-  const isUpgrade = after > running;
-  return fingerprint === null && !isUpgrade ? null : { version: after, fingerprint, isUpgrade };
-}
-
-/** Returns the release of a command, for a reader without the machine. A byte machine's command may look tagged. */
-export function writtenFor(session: SessionId, payload: DecodedPayload): Fingerprint | null {
-  return payload.kind === 'command' && markedRelease(session) !== null ? taggedRelease(payload.body) : null;
-}
-
-/**
- * Returns the release that a group runs after a proposal, as far as a reader without the machine can tell. An upgrade
- * names its sender's release, which is usually the new one. The next command corrects that.
- * @param before the machine version before the proposal
- * @param after the machine version after it
- */
-export function releaseAfter(
-  known: Fingerprint | null,
-  session: SessionId,
-  payload: DecodedPayload,
-  before: number | null,
-  after: number | null,
-): Fingerprint | null {
-  if (payload.version !== after) return known;
-  if (payload.kind !== 'upgrade') return writtenFor(session, payload) ?? known;
-  return before === after && known !== null ? known : markedRelease(session);
 }

@@ -2,7 +2,6 @@
 import { FieldReader } from '../../encoding/field-reader.ts';
 import { decode, encode } from '../../encoding/msgpack.ts';
 import type { CommandPolicy } from '../apply/command-policy.ts';
-import { haltingForm } from '../log/compatibility.ts';
 import type { SealState } from '../apply/group-seal.ts';
 import { mayRequired, upgradeRequired } from '../apply/group-version.ts';
 import { maxVersion } from '../log/log-command.ts';
@@ -14,6 +13,9 @@ import { decodeSeal, encodeSeal } from '../environment/seal.ts';
  * table to its header.
  */
 const snapshotVersion = 3;
+
+/** The form at which earlier releases halt (P20, D16). The true form follows later. */
+const haltingForm = 0xffff;
 
 export interface SnapshotHeader {
   readonly time: number | null;

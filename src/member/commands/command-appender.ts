@@ -12,19 +12,15 @@ import { votersOf } from '../../core/configuration.ts';
 import type { Raft } from '../../core/raft.ts';
 import type { Index, NodeId } from '../../core/types.ts';
 import { founding } from '../../machine/apply/access-control-start.ts';
-import { isReservedVersion } from '../../machine/log/compatibility.ts';
-import { dueSession, isDuePayload, isSwitch } from '../../machine/log/due-entries.ts';
+import { dueSession, whenHarmless, encodeFirstVersion } from '../../machine/log/disguises.ts';
 import {
   encodeLogCommands,
-  encodeUpgrade,
   type LogCommand,
   maxElapsedMs,
-  maxVersion,
-  setsMinimum,
   type SessionId,
   sessionId,
+  maxVersion,
 } from '../../machine/log/log-command.ts';
-import { fencedVersion, whenHarmless } from '../../machine/log/seal-entries.ts';
 import type { ProposeRefusalReason } from '../../transport/messages.ts';
 import type { CommandSigning } from '../member-policy.ts';
 import type { PeerReports } from '../peer-reports.ts';
@@ -33,6 +29,7 @@ import { type LeaderTime, timeEntries } from '../time/leader-time.ts';
 import { AcceptedSequences } from './accepted-sequences.ts';
 import { maxResentBytes, type ProposalBatch } from './proposal-queue.ts';
 import { VersionGuard } from './version-guard.ts';
+import { decodeContent, type EntryContent } from '../../machine/log/entries.ts';
 
 /**
  * The maximum number of uncommitted entries in the leader's log; a single batch may exceed it. The core limits their
@@ -72,8 +69,9 @@ interface CheckedBatch extends ProposalBatch {
 
 /** The part of a batch that the leader has decided to append. */
 interface Admission {
-  /** The commands that are not in the log yet, and the sequence number of the first. */
+  /** The commands that are not in the log yet, what they mean, and the sequence number of the first. */
   readonly fresh: readonly Uint8Array[];
+  readonly contents: readonly EntryContent[];
   readonly firstSequence: number;
   readonly versionLimit: number;
   /** Time that passed while a server had unloaded the group, which is added to the group time. */
@@ -118,7 +116,7 @@ export class CommandAppender {
 
     const stamp = groupClock.stamp();
     const intervalMs = Math.max(0, leaderTime.elapsed(stamp.elapsedMs + admission.missedMs));
-    const { fresh, versionLimit } = admission;
+    const { fresh, contents, versionLimit } = admission;
     if (fresh.length === 0) return null;
     const entries = this.#buildEntries(batch, admission, proposer, intervalMs, stamp.wallTime);
     const uncommitted = raft.lastIndex - raft.commit;
@@ -127,7 +125,7 @@ export class CommandAppender {
     if (!proposed.accepted) return 'busy';
 
     groupClock.stamped(stamp);
-    this.#guard.appended(fresh, versionLimit, proposed.lastIndex);
+    this.#guard.appended(contents, versionLimit, proposed.lastIndex);
     this.#acceptedSequences.markAccepted(session, sequence, sequence + payloads.length, proposed.lastIndex);
     if (from !== id) this.#awaited.set(from, proposed.lastIndex);
     return null;
@@ -149,18 +147,19 @@ export class CommandAppender {
     const fresh = payloads.slice(duplicates, machine.isForgotten(session) ? duplicates + 1 : undefined);
     if (this.#init.isLogFull() && fresh.reduce((sum, { byteLength }) => sum + byteLength, 0) > maxResentBytes)
       return 'busy';
-    if (fresh.some((payload) => fencedVersion(session, payload) === whenHarmless) && !this.#isFenceHarmless)
+    const contents = fresh.map((payload) => decodeContent(payload, session));
+    if (contents.some((it) => it.kind === 'fence' && it.neededFor === whenHarmless) && !this.#isFenceHarmless)
       return 'busy';
-    if (!this.#admitVersions(batch, fresh, versionLimit)) return 'busy';
+    if (!this.#admitVersions(batch, contents, versionLimit)) return 'busy';
     const missedMs = signing.admit(proposer, payloads.slice(duplicates));
     if (missedMs === null) return 'busy';
-    return { fresh, firstSequence: sequence + duplicates, versionLimit, missedMs };
+    return { fresh, contents, firstSequence: sequence + duplicates, versionLimit, missedMs };
   }
 
   /** Creates a log command for each admitted payload. The first one carries the time since the previous command. */
   #buildEntries(
     { session, known }: ProposalBatch,
-    { fresh, firstSequence, versionLimit }: Admission,
+    { fresh, contents, firstSequence, versionLimit }: Admission,
     proposer: NodeId,
     intervalMs: number,
     wallTime: number,
@@ -171,10 +170,7 @@ export class CommandAppender {
       // No time passes between the commands of one batch.
       elapsedMs: i === 0 ? intervalMs - before.length * maxElapsedMs : 0,
       wallTime,
-      versionLimit:
-        haltsReleasedCode(session, payload) || this.#raisesFence(session, payload, versionLimit)
-          ? maxVersion
-          : versionLimit,
+      versionLimit: this.#raisesLimit(contents[i], versionLimit) ? maxVersion : versionLimit,
       proposer,
       session,
       sequence: firstSequence + i,
@@ -191,13 +187,14 @@ export class CommandAppender {
   }
 
   /**
-   * Returns whether a payload is a fence that may take effect. With the ordinary limit, every member rejects it, which
-   * tells its proposer that limit. A log-only member of 1.0.0-rc.2 would not halt, but take it for a real upgrade.
+   * Returns whether an entry gets the highest version limit, at which earlier releases halt. A fence for a version
+   * that no majority supports keeps the ordinary limit. Every member rejects it, which tells its proposer that limit.
    */
-  #raisesFence(session: SessionId, payload: Uint8Array, versionLimit: number): boolean {
+  #raisesLimit(content: EntryContent | undefined, versionLimit: number): boolean {
     const { peers } = this.#init;
-    const version = fencedVersion(session, payload);
-    return version !== null && version <= versionLimit && !peers.unsealable.some((id) => peers.isAlwaysOn(id));
+    if (content?.kind === 'fence')
+      return content.neededFor <= versionLimit && !peers.unsealable.some((id) => peers.isAlwaysOn(id));
+    return content !== undefined && mayRaiseLimit(content);
   }
 
   /**
@@ -206,22 +203,27 @@ export class CommandAppender {
    */
   #isNewDueRequest({ session, sequence, payloads, checkedAt }: CheckedBatch): boolean {
     const isDuplicate = checkedAt < this.#acceptedSequences.lastIndexOf(session);
-    return !isDuplicate && sequence === 1 && payloads.every(isDuePayload);
+    return (
+      !isDuplicate && sequence === 1 && payloads.every((payload) => decodeContent(payload, session).kind === 'due')
+    );
   }
 
   /**
    * Returns whether the commands suit the machine version at the end of the log. In a group that has no version yet,
    * this method appends an entry that sets it, unless the commands can do so themselves.
    */
-  #admitVersions({ session, checkedAt }: CheckedBatch, fresh: readonly Uint8Array[], versionLimit: number): boolean {
-    if (session === founding) return fresh.every((begin) => this.#guard.acceptsBegin(begin, checkedAt, versionLimit));
+  #admitVersions(
+    { session, checkedAt }: CheckedBatch,
+    contents: readonly EntryContent[],
+    versionLimit: number,
+  ): boolean {
+    if (session === founding)
+      return contents.every((begin) => this.#guard.acceptsBegin(begin, checkedAt, versionLimit));
     // An entry that halts earlier releases has the highest limit, which must not become the group's first version.
-    const mayHalt = (payload: Uint8Array): boolean =>
-      haltsReleasedCode(session, payload) || fencedVersion(session, payload) !== null;
-    if (this.#guard.newest === null && fresh.some(mayHalt)) {
+    if (this.#guard.newest === null && contents.some(mayRaiseLimit)) {
       if (this.#setFirstVersion(versionLimit) !== null) return false;
     }
-    if (this.#guard.accepts(fresh, checkedAt, versionLimit)) return true;
+    if (this.#guard.accepts(contents, checkedAt, versionLimit)) return true;
     if (this.#guard.newest === null) this.#setFirstVersion(versionLimit);
     return false;
   }
@@ -242,8 +244,7 @@ export class CommandAppender {
   #setFirstVersion(version: number): ProposeRefusalReason | null {
     const { id, raft } = this.#init;
     const session = sessionId(`version-${raft.term}-${raft.lastIndex}`, raft.commit);
-    // The entry's limit sets the first version in any case. A reserved version in its payload would set a minimum.
-    const payloads = [encodeUpgrade({ version: isReservedVersion(version) ? 1 : version })];
+    const payloads = [encodeFirstVersion(version)];
     return this.append({ session, sequence: 1, known: 0, payloads, checkedAt: raft.appliedIndex }, id, id);
   }
 
@@ -258,11 +259,6 @@ export class CommandAppender {
   }
 }
 
-/**
- * Returns whether a payload sets the minimum durability, which releases before 0.3 lack (D16), or enables scheduled
- * commands, which those before 0.4 lack (C12). They must halt instead of ignoring it. To them it is an upgrade to an
- * unknown version, at which they halt only if the entry's version limit allows it.
- */
-function haltsReleasedCode(session: SessionId, payload: Uint8Array): boolean {
-  return setsMinimum(payload) || isSwitch(session, payload);
-}
+/** Earlier releases must halt at these entries instead of ignoring them, and do so only within the version limit. */
+const mayRaiseLimit = ({ kind }: EntryContent): boolean =>
+  kind === 'minimum' || kind === 'due-switch' || kind === 'fence';

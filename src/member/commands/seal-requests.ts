@@ -15,9 +15,10 @@ import type { NodeId, Term } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { hostOf } from '../../ids.ts';
 import { supportedVersionIn, upgradeTooEarly } from '../../machine/apply/group-version.ts';
-import { isCommand, isUpgrade, versionOf } from '../../machine/log/log-command.ts';
+import { isCommand, versionOf } from '../../machine/log/log-command.ts';
+import { isUpgrade } from '../../machine/log/entries.ts';
 import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
-import { fencePayload, sealingUpgrade, sealSession, whenHarmless } from '../../machine/log/seal-entries.ts';
+import { haltingPayload, sealingUpgrade, sealSession, whenHarmless } from '../../machine/log/disguises.ts';
 import type { GroupRegion, Seal } from '../../machine/environment/seal.ts';
 import { Backoff } from '../../retry.ts';
 import type { AttachedPolicy, CommandSigning } from '../member-policy.ts';
@@ -257,7 +258,9 @@ export class SealRequests {
   #newAttempt({ version, isForUpgrade }: Goal): Attempt {
     const { id, raft } = this.#init;
     const running = this.#running;
-    const payloads = isForUpgrade ? [fencePayload] : [fencePayload, sealingUpgrade(running, this.#sealFor(running))];
+    const payloads = isForUpgrade
+      ? [haltingPayload]
+      : [haltingPayload, sealingUpgrade(running, this.#sealFor(running))];
     const session = sealSession(hostOf(id), version, raft.appliedIndex);
     return { batch: { session, sequence: 1, known: 0, payloads }, signed: null };
   }

@@ -8,15 +8,8 @@
 import type { Raft } from '../../core/raft.ts';
 import type { Index, Term } from '../../core/types.ts';
 import { versionAfter } from '../../machine/apply/group-version.ts';
-import {
-  type DecodedPayload,
-  decodeLogCommand,
-  decodePayload,
-  proofBytes,
-  signedMarker,
-  versionOf,
-} from '../../machine/log/log-command.ts';
 import { firstReleaseVersion } from '../../machine/releases/fingerprint.ts';
+import { decodeEntry, type EntryContent, isProposed } from '../../machine/log/entries.ts';
 
 type Log = Pick<Raft, 'term' | 'appliedIndex' | 'lastIndex' | 'entryAt'>;
 
@@ -43,17 +36,17 @@ export class VersionGuard {
   }
 
   /**
-   * Returns whether the payloads may be appended to the log.
+   * Returns whether entries may be appended to the log.
    * @param checkedAt the index that the proposer had applied when it chose their versions
    * @param limit the initial version for a group that has none yet
    */
-  accepts(payloads: readonly Uint8Array[], checkedAt: Index, limit: number): boolean {
+  accepts(contents: readonly EntryContent[], checkedAt: Index, limit: number): boolean {
     const { newest } = this;
     const hasNoVersion = this.#machine.version === null;
     if (!hasNoVersion && checkedAt >= this.#changedAt) return true;
     const required = Math.max(newest ?? 0, hasNoVersion ? limit : 0);
     if (required <= 1) return true;
-    return payloads.map(tryDecode).every((payload) => payload?.kind !== 'command' || payload.version >= required);
+    return contents.every((content) => content.kind !== 'command' || content.version >= required);
   }
 
   /**
@@ -61,9 +54,9 @@ export class VersionGuard {
    * case, so it must not enter the log where the other members would ignore it: under an earlier version than its
    * proposer has assumed, or after a command that has named a release without `may` (C25).
    */
-  acceptsBegin(begin: Uint8Array, checkedAt: Index, limit: number): boolean {
+  acceptsBegin(begin: EntryContent, checkedAt: Index, limit: number): boolean {
     const running = this.#machine.version ?? limit;
-    const assumed = versionOf(begin);
+    const assumed = isProposed(begin) ? begin.version : 0;
     if (Math.max(running, assumed) < firstReleaseVersion) return true;
     for (let index = this.#raft.lastIndex; index > checkedAt; index--) {
       if ((this.#raft.entryAt(index)?.kind ?? 'command') === 'command') return false;
@@ -71,8 +64,8 @@ export class VersionGuard {
     return assumed <= running;
   }
 
-  /** Records payloads that were appended under the version limit `limit`, the last of them at `index`. */
-  appended(payloads: readonly Uint8Array[], limit: number, index: Index): void {
+  /** Records entries that were appended under the version limit `limit`, the last of them at `index`. */
+  appended(contents: readonly EntryContent[], limit: number, index: Index): void {
     const hasNoVersion = this.#machine.version === null;
     if (hasNoVersion) {
       // In a group with access control, any entry up to the first valid one may turn out to set the version.
@@ -80,9 +73,9 @@ export class VersionGuard {
       this.#changedAt = index;
     }
     if (limit === 1) return;
-    for (const payload of payloads.map(tryDecode)) {
-      if (payload?.kind !== 'upgrade') continue;
-      this.#newest = versionAfter(this.#newest, limit, payload);
+    for (const content of contents) {
+      if (content.kind !== 'upgrade' && content.kind !== 'seal') continue;
+      this.#newest = versionAfter(this.#newest, limit, content);
       this.#changedAt = index;
     }
   }
@@ -95,21 +88,8 @@ export class VersionGuard {
     this.#changedAt = raft.appliedIndex;
     for (let index = raft.appliedIndex + 1; index <= raft.lastIndex; index++) {
       const entry = raft.entryAt(index);
-      if (entry?.kind !== 'command') continue;
-      try {
-        const { payload, versionLimit } = decodeLogCommand(entry.data);
-        this.appended([payload], versionLimit, index);
-      } catch {
-        // Every member ignores an entry that cannot be decoded.
-      }
+      const decoded = entry && decodeEntry(entry);
+      if (decoded) this.appended([decoded.content], decoded.head.versionLimit, index);
     }
-  }
-}
-
-function tryDecode(bytes: Uint8Array): DecodedPayload | null {
-  try {
-    return decodePayload(bytes, bytes[0] === signedMarker ? 1 + proofBytes : 0);
-  } catch {
-    return null;
   }
 }

@@ -15,15 +15,13 @@
  */
 import type { Entry, Index, PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
-import { proposalIn } from '../../machine/log/command-ids.ts';
-import { dueSession } from '../../machine/log/due-entries.ts';
 import { previousRequired } from '../../machine/apply/group-version.ts';
-import { isCommand } from '../../machine/log/log-command.ts';
 import { editHint, type MachineDefinition } from '../../machine/machine.ts';
 import { canonical } from '../../machine/data/plain-data.ts';
 import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { type DigestWork, StateHasher } from '../../machine/snapshot/state-digest.ts';
 import type { DigestSlot, StoredDigest } from '../../storage/storage.ts';
+import { decodeEntry } from '../../machine/log/entries.ts';
 
 /** The hashing steps per tick. */
 const stepsInTick = 4096;
@@ -53,7 +51,7 @@ export interface ReplayCheckInit {
   readonly definition: AnyDefinition;
   readonly machine: Pick<
     ReplicatedMachine<unknown, unknown, unknown>,
-    'definition' | 'localInstance' | 'time' | 'version' | 'sealing' | 'comparableForm'
+    'definition' | 'localInstance' | 'time' | 'version' | 'sealing' | 'running'
   >;
   readonly persistent: Pick<PersistentState, 'entries'> & { readonly snapshot?: object | null };
   readonly slot: DigestSlot;
@@ -160,14 +158,14 @@ export class ReplayCheck {
    * member must halt until its code has an earlier version, or null.
    */
   applied(index: Index): RaftError | null {
-    const { version, localInstance, comparableForm } = this.#init.machine;
+    const { version, localInstance, running } = this.#init.machine;
     if (version === null) return null;
     this.#hasUnsealedPast ||= this.#isUnsealed;
     if (this.#undecided !== null) this.#differs(this.#undecided);
     this.#unhashed = index;
     this.#ticksSinceCommand = 0;
     this.#isUnsaved = false;
-    const isUnmigrated = this.#isFromInitial || (this.#mayBeRefused && comparableForm === version);
+    const isUnmigrated = this.#isFromInitial || (this.#mayBeRefused && running.comparableForm === version);
     if (isUnmigrated && localInstance.form > version) this.#missing ??= { version, substitute: localInstance.form };
     const expected = this.#expected;
     if (expected === null || index < expected.index) return null;
@@ -340,8 +338,8 @@ function formOf({ definition, machine }: StateSource): number {
 
 /** Returns whether an entry may run the reducer, unlike an upgrade, a seal or a change of the permissions. */
 function runsRules(entry: Entry): boolean {
-  const proposal = proposalIn(entry);
-  return proposal !== null && (isCommand(proposal.payload) || proposal.session === dueSession);
+  const kind = decodeEntry(entry)?.content.kind;
+  return kind === 'command' || kind === 'due';
 }
 
 const isReducer = (definition: AnyDefinition): boolean => 'apply' in definition;

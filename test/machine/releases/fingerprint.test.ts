@@ -1,22 +1,24 @@
 /** What a reader without the machine, such as a server, learns about releases from an entry. */
 import { expect, test } from 'vitest';
-import { type DecodedPayload, sessionId } from '../../../src/machine/log/log-command.ts';
+import { type DecodedPayload, sessionId, encodePayload, type SessionId } from '../../../src/machine/log/log-command.ts';
+import { claimOf, releaseAfter } from '../../../src/machine/releases/claims.ts';
 import {
-  claimOf,
   emptyTag,
   type Fingerprint,
   isEmptyTag,
   markSession,
-  releaseAfter,
   taggedRelease,
   tagOf,
 } from '../../../src/machine/releases/fingerprint.ts';
+import { decodeContent, type Proposed } from '../../../src/machine/log/entries.ts';
 
 const [known, sender] = ['aaaaaaaaaa', 'bbbbbbbbbb'] as [Fingerprint, Fingerprint];
 const unmarked = sessionId('s', 0);
 const marked = markSession(unmarked, sender);
 const command = (version: number): DecodedPayload => ({ kind: 'command', version, body: tagOf(sender) });
 const upgrade = { kind: 'upgrade', version: 1002 } as DecodedPayload;
+const proposed = (payload: DecodedPayload, session: SessionId) =>
+  decodeContent(encodePayload(payload), session) as Proposed;
 
 test.each([
   ['a command names its release', known, marked, command(1002), 1002, sender],
@@ -26,12 +28,12 @@ test.each([
   ['an upgrade that keeps the version keeps a known release', known, marked, upgrade, 1002, known],
   ['an upgrade that keeps the version names the first release', null, marked, upgrade, 1002, sender],
 ])('C20 %s', (_, release, session, payload, before, expected) => {
-  expect(releaseAfter(release, session, payload, before, 1002)).toBe(expected);
+  expect(releaseAfter(release, session, proposed(payload, session), before, 1002)).toBe(expected);
 });
 
 test('C21 an operation of access control claims no release', () => {
   const operation = { kind: 'access-control', version: 1002, body: new Uint8Array(0) } as DecodedPayload;
-  expect(claimOf(marked, operation, 1002, 1002, null)).toBeNull();
+  expect(claimOf(proposed(operation, marked), 1002, 1002)).toBeNull();
 });
 
 test('a section of one byte is neither a tag nor, unless it is the marker, the empty tag', () => {

@@ -8,9 +8,9 @@ import { encodeOperation } from '../../../src/features/access-control/table/oper
 import type { HostId } from '../../../src/ids.ts';
 import { founding } from '../../../src/machine/apply/access-control-start.ts';
 import { convertPayload } from '../../../src/machine/define/command-conversion.ts';
-import { duePayload, dueSession, switchPayload, switchSession } from '../../../src/machine/log/due-entries.ts';
+import { duePayload, dueSession, haltingPayload, switchSession } from '../../../src/machine/log/disguises.ts';
+import { decodeCommand } from '../../../src/machine/log/entries.ts';
 import {
-  decodeCommand,
   encodeCommand,
   encodePayload,
   encodeUpgrade,
@@ -262,7 +262,10 @@ describe('branches that differ in `due`', () => {
   const timed = release('a', 1002, [root], { due });
   const both = release('f', 1003, [timed, b]);
   const enable = (by: ListMachine): Step =>
-    sent(by, switchPayload, { session: switchSession('device', 1002, 0, timed.fingerprint), versionLimit: maxVersion });
+    sent(by, haltingPayload, {
+      session: switchSession('device', 1002, 0, timed.fingerprint),
+      versionLimit: maxVersion,
+    });
   const dueEntry = sent(timed, duePayload, { session: dueSession, versionLimit: 1002 });
 
   test('C22 the switch names the release, whose scheduled commands then run', () => {
@@ -280,7 +283,7 @@ describe('branches that differ in `due`', () => {
   });
 
   test('C21 no scheduled command runs before the log has named the release', () => {
-    const early = sent(root, switchPayload, { session: switchSession('device', 1001, 0), versionLimit: maxVersion });
+    const early = sent(root, haltingPayload, { session: switchSession('device', 1001, 0), versionLimit: maxVersion });
     expect(replay(timed, start(1002), early, dueEntry).machine.state).toEqual(['a']);
   });
 });

@@ -33,7 +33,7 @@ export const sealMutants: readonly ServerMutant[] = [
   mutant('merge', 'personal-links', {
     file: 'src/server/hosting/recovery/merge-logs.ts',
     right: 'if (!isRepeated(proposal)) return placeholder;',
-    wrong: 'if (!isRepeated(proposal) || isSealSession(head.session)) return placeholder;',
+    wrong: 'if (!isRepeated(proposal) || isLibrarySession(head.session)) return placeholder;',
   }),
   mutant('import', null, {
     file: 'src/storage/restore-backup.ts',

@@ -42,7 +42,7 @@ export class Ledger {
     const id = this.#outcomes.size + 1;
     this.#outcomes.set(id, null);
     // No reducer rejects anything, but another branch may name its release first.
-    const mayBeRejected = group.control.replica().member.components.machine.isUnidentified;
+    const mayBeRejected = group.control.replica().member.components.machine.running.isUnidentified;
     this.#report.tell(`${proposer} proposes write ${id}`);
     try {
       this.#outcomes.set(id, await group.propose({ id, unit }, { timeoutMs }));

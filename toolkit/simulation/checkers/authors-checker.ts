@@ -5,8 +5,7 @@
  */
 import type { Index } from '../../../src/core/types.ts';
 import type { HostId } from '../../../src/ids.ts';
-import { isDuePayload } from '../../../src/machine/log/due-entries.ts';
-import { decodeHeader, decodeLogCommand, openedAt, proofBytes } from '../../../src/machine/log/log-command.ts';
+import { decodeHeader, openedAt, proofBytes } from '../../../src/machine/log/log-command.ts';
 import type { ApplyContext } from '../../../src/machine/machine.ts';
 import { commandStatement, deviceOf, type Operation } from '../../../src/features/access-control/table/operations.ts';
 import type { Author } from '../../../src/machine/author.ts';
@@ -17,6 +16,7 @@ import { simGroup, simKeys } from '../../world/sim-access-control.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
 import { type SignedAction, AccessJudge } from './access-judge.ts';
 import type { Fail } from './violation.ts';
+import { decodeEntry } from '../../../src/machine/log/entries.ts';
 
 const publicKeyBytes = 32;
 
@@ -104,7 +104,7 @@ export class AuthorsChecker {
     const entry = run.raft.entryAt(index);
     if (table === null || entry === undefined) return;
     // A due entry contains no command, so it has no signature.
-    if (isDue && isDuePayload(decodeLogCommand(entry.data).payload)) return;
+    if (isDue && decodeEntry(entry)?.content.kind === 'due') return;
     const { by, signer, opened } = signedIn(run, index);
     const wrong = (what: string): void => this.#fail('S23', `${run.id} applied ${index} of ${by}, ${what}`);
     if (signer !== by) wrong('which has not signed it');

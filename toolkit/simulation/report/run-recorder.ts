@@ -4,7 +4,8 @@
  */
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import type { Entry } from '../../../src/core/types.ts';
-import { decodeCommand, decodeLogCommand } from '../../../src/machine/log/log-command.ts';
+import { decodeCommand } from '../../../src/machine/log/entries.ts';
+import { decodeLogCommand } from '../../../src/machine/log/log-command.ts';
 import { diskLost } from '../../trace/picture.ts';
 import {
   type Condition,

@@ -4,22 +4,20 @@
  * which the leader writes. The switch therefore consists of two entries that the leader appends together: an upgrade to
  * the highest version, which current code ignores, and the enabling operation.
  */
-import { erasureSessionMark, haltSessionMark } from '../../../machine/log/compatibility.ts';
 import {
-  type DecodedPayload,
   encodeLogCommand,
   encodePayload,
   maxVersion,
-  type SessionId,
   signedMarker,
+  type SessionId,
+  sessionId,
 } from '../../../machine/log/log-command.ts';
 import type { PolicyContext } from '../../../member/member-policy.ts';
 import { commandStatement, encodeOperation } from '../table/operations.ts';
 import type { AccessPolicyInit } from './signed-commands.ts';
+import { type HaltReason, haltingPayload, haltSession } from '../../../machine/log/disguises.ts';
 
-const haltMarks = { accounts: haltSessionMark, erasures: erasureSessionMark } as const;
-
-export type SwitchKind = 'accounts' | 'erasures';
+export type SwitchKind = HaltReason;
 
 /** Signs and appends both entries. Does nothing unless this member leads, so repeat it until they apply. */
 export function appendAccountSwitch(init: AccessPolicyInit & PolicyContext, kind: SwitchKind, wallTime: number): void {
@@ -27,20 +25,20 @@ export function appendAccountSwitch(init: AccessPolicyInit & PolicyContext, kind
   const { version } = machine;
   if (raft.role !== 'leader' || version === null) return;
   const sign = (
-    mark: string,
+    session: SessionId,
     versionLimit: number,
-    content: DecodedPayload,
+    plain: Uint8Array,
     done: (entry: Uint8Array) => void,
   ): void => {
-    const position = { session: `${keys.device}${mark}${raft.commit.toString(36)}` as SessionId, sequence: 1 };
-    const plain = encodePayload(content);
+    const position = { session, sequence: 1 };
     keys.sign(commandStatement(group, generationAt(Infinity), position, plain), (proof) => {
       const payload = Uint8Array.of(signedMarker, ...proof, ...plain);
       done(encodeLogCommand({ ...position, elapsedMs: 0, wallTime, versionLimit, proposer, known: 0, payload }));
     });
   };
-  sign(haltMarks[kind], maxVersion, { kind: 'upgrade', version: maxVersion }, (halt) => {
-    sign(`.${kind}@`, version, { kind: 'access-control', version: 1, body: encodeOperation({ kind }) }, (enable) => {
+  const operation = encodePayload({ kind: 'access-control', version: 1, body: encodeOperation({ kind }) });
+  sign(haltSession(keys.device, kind, raft.commit), maxVersion, haltingPayload, (halt) => {
+    sign(sessionId(`${keys.device}.${kind}`, raft.commit), version, operation, (enable) => {
       if (raft.propose([halt, enable]).accepted) signed();
     });
   });

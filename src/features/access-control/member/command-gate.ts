@@ -8,10 +8,11 @@ import { membersOf, votersOf } from '../../../core/configuration.ts';
 import type { Raft } from '../../../core/raft.ts';
 import type { NodeId } from '../../../core/types.ts';
 import { type HostId, hostOf } from '../../../ids.ts';
-import { decodePayload, encodePayload, proofBytes, signedMarker, versionOf } from '../../../machine/log/log-command.ts';
+import { encodePayload, signedMarker, versionOf } from '../../../machine/log/log-command.ts';
 import { decodeOperation, encodeOperation, type Operation } from '../table/operations.ts';
 import type { AccessTable } from '../table/access-table.ts';
 import type { PeerReports } from '../../../member/peer-reports.ts';
+import { decodeContent } from '../../../machine/log/entries.ts';
 
 /** Supplies elapsed time that no leader has measured. Called only when every command in the log has been applied. */
 export interface MissedTime {
@@ -94,9 +95,9 @@ export function withOwner(bytes: Uint8Array, owner: HostId): Uint8Array {
 const isTakeOver = (bytes: Uint8Array): boolean => operationIn(bytes)?.kind === 'take-over';
 
 export function operationIn(bytes: Uint8Array): Operation | null {
+  const content = decodeContent(bytes);
   try {
-    const payload = decodePayload(bytes, bytes[0] === signedMarker ? 1 + proofBytes : 0);
-    return payload.kind === 'access-control' ? decodeOperation(payload.body) : null;
+    return content.kind === 'access-control' ? decodeOperation(content.body) : null;
   } catch {
     return null;
   }

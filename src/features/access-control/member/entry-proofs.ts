@@ -7,11 +7,12 @@ import type { Entry, Index } from '../../../core/types.ts';
 import { fromBase64Url, toBase64Url } from '../../../encoding/base64url.ts';
 import type { HostId } from '../../../ids.ts';
 import { founding } from '../../../machine/apply/access-control-start.ts';
-import { type DecodedHeader, decodeHeader, decodePayload, proofBytes } from '../../../machine/log/log-command.ts';
+import { type DecodedHeader, decodeHeader, proofBytes } from '../../../machine/log/log-command.ts';
 import type { Proof } from '../../../machine/apply/command-policy.ts';
 import { commandStatement, decodeOperation, deviceOf, joinStatement, type Operation } from '../table/operations.ts';
 import { carriesRights, isMerge, rightsEntryOffset } from '../../../identity/rights-recovery.ts';
 import type { AccessTable } from '../table/access-table.ts';
+import { decodeEntry } from '../../../machine/log/entries.ts';
 
 /** The part of `AccessPolicyInit` that verification needs. */
 export interface ProofContext {
@@ -59,7 +60,7 @@ export function authenticateEntry(
       done('none');
       return;
     }
-    const join = joinIn(payload);
+    const join = joinIn(entry);
     if (join === null) {
       done('device');
       return;
@@ -117,11 +118,11 @@ export function headOf({ kind, data }: Entry): DecodedHeader | null {
   }
 }
 
-/** Decodes a payload as a `join` operation, which admits a new device. Returns null for any other payload. */
-function joinIn(bytes: Uint8Array): Extract<Operation, { kind: 'join' }> | null {
+/** Decodes an entry as a `join` operation, which admits a new device. Returns null for any other entry. */
+function joinIn(entry: Entry): Extract<Operation, { kind: 'join' }> | null {
+  const content = decodeEntry(entry)?.content;
   try {
-    const payload = decodePayload(bytes);
-    const operation = payload.kind === 'access-control' ? decodeOperation(payload.body) : null;
+    const operation = content?.kind === 'access-control' ? decodeOperation(content.body) : null;
     return operation?.kind === 'join' ? operation : null;
   } catch {
     return null;

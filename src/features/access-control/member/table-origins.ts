@@ -2,13 +2,13 @@
 import type { Entry, Index, NodeId } from '../../../core/types.ts';
 import { hostOf } from '../../../ids.ts';
 import { founding } from '../../../machine/apply/access-control-start.ts';
-import { decodePayload } from '../../../machine/log/log-command.ts';
 import type { OriginPolicy, PolicyContext, SkippedCommand } from '../../../member/member-policy.ts';
 import type { Origin } from '../../../transport/messages.ts';
 import { headOf } from './entry-proofs.ts';
 import { tableLimits } from '../table/operations.ts';
 import { AccessRecords } from '../table/records.ts';
 import type { AccessPolicyInit } from './signed-commands.ts';
+import { decodeEntry, isSetting } from '../../../machine/log/entries.ts';
 
 type TableOriginsInit = Pick<AccessPolicyInit, 'table' | 'generationAt'> & Pick<PolicyContext, 'raft'>;
 
@@ -62,7 +62,7 @@ export class TableOrigins implements OriginPolicy {
       const entry = raft.entryAt(index);
       if (entry === undefined) break;
       if (this.isSigned(entry)) signedAt = index;
-      else hasUpgrade ||= isUpgrade(entry);
+      else hasUpgrade ||= mayUpgrade(entry);
     }
     // Before an upgrade to access control, every member ignores a signed command.
     return signedAt === null ? null : { index: signedAt, isCertain: !hasUpgrade };
@@ -79,11 +79,8 @@ export class TableOrigins implements OriginPolicy {
   }
 }
 
-function isUpgrade(entry: Entry): boolean {
-  const head = headOf(entry);
-  try {
-    return head !== null && decodePayload(entry.data, head.payloadAt).kind === 'upgrade';
-  } catch {
-    return false;
-  }
+/** Counts every setting, because the machine's code may take one for an upgrade. */
+function mayUpgrade(entry: Entry): boolean {
+  const content = decodeEntry(entry)?.content;
+  return content !== undefined && isSetting(content);
 }

@@ -8,7 +8,6 @@ import { encode } from '../../../encoding/msgpack.ts';
 import type { HostId, InviteId, PersonId } from '../../../ids.ts';
 import type { Invite, RestrictionKind } from '../../../group/users.ts';
 import type { Proof, Moment, CommandHead, CommandPolicy, Validity } from '../../../machine/apply/command-policy.ts';
-import { erasureSessionMark, haltSessionMark } from '../../../machine/log/compatibility.ts';
 import {
   checkFounder,
   checkSignIn,
@@ -43,6 +42,7 @@ import {
   requireUser,
   setRole,
 } from './user-operations.ts';
+import { haltsIn } from '../../../machine/log/disguises.ts';
 
 /** The permission that each operation requires, unless authors apply it to their own user, devices or invites. */
 const requiredRights: Readonly<Record<Exclude<Operation['kind'], 'begin'>, Right>> = {
@@ -145,8 +145,9 @@ export class AccessTable extends AccessRecords implements CommandPolicy {
     const device = this.device(id);
     if (device === null || !this.rules.isSessionOfNow({ opened, since: device.since })) return 'stale-session';
     // P20, P40: these entries exist only to halt releases before 0.3 and 0.4, respectively.
-    if (session.includes(haltSessionMark) && this.authorOf(id)?.role === 'owner') return 'invalid';
-    if (session.includes(erasureSessionMark) && device.user === this.backend) return 'invalid';
+    const halts = haltsIn(session);
+    if (halts.accounts && this.authorOf(id)?.role === 'owner') return 'invalid';
+    if (halts.erasures && device.user === this.backend) return 'invalid';
     const isOfDevice = this.rules.isOfDevice({ isProven: proof !== 'none' });
     return isOfDevice && (proposer?.startsWith(`${id}.`) ?? true) ? 'valid' : 'invalid';
   }

@@ -139,7 +139,7 @@ export class FeedConsumer<State, Command, Result> {
         await this.#resyncIfDue();
         continue;
       }
-      const change = command && replay.machine.describe(command);
+      const change = command && replay.machine.commands.describe(command);
       if (change?.kind === 'applied') {
         this.#source.check();
         yield { ...this.#stepTo(position), ...change };

@@ -5,11 +5,12 @@ import type { Entry, NodeId } from '../../../core/types.ts';
 import type { Backup } from '../../../features/recovery/new-generation.ts';
 import type { GroupId } from '../../../ids.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
-import { payloadKindOf, readStore, replay } from '../recovery/store-replay.ts';
+import { readStore, replay } from '../recovery/store-replay.ts';
+import { decodeProposal } from '../../../machine/log/entries.ts';
 
 /** An entry that cannot be decoded counts as a command, and so does one that applies what is due. */
 export function mayBeCommand(entry: Entry): boolean {
-  return entry.kind === 'command' && (payloadKindOf(entry) ?? 'command') === 'command';
+  return entry.kind === 'command' && (decodeProposal(entry)?.content.kind ?? 'command') === 'command';
 }
 
 /**

@@ -137,7 +137,7 @@ export class HostedGroup {
   get staysWithServer(): boolean {
     const { settings, index } = this.#deps;
     if (!settings.keepsVote || !index.hasBackendGroup) return false;
-    const dueSince = this.#replica()?.member.components.machine.dueSince ?? null;
+    const dueSince = this.#replica()?.member.components.machine.running.dueSince ?? null;
     return settings.serverTime === true || dueSince !== null;
   }
 

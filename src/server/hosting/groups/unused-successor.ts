@@ -3,14 +3,15 @@ import { configurationIn, membersOf } from '../../../core/configuration.ts';
 import type { Entry } from '../../../core/types.ts';
 import { decodeOperation } from '../../../features/access-control/table/operations.ts';
 import type { GroupId } from '../../../ids.ts';
-import { decodeProposal, readStore } from '../recovery/store-replay.ts';
+import { readStore } from '../recovery/store-replay.ts';
 import type { HostingDeps } from './hosting-context.ts';
+import { decodeProposal } from '../../../machine/log/entries.ts';
 
 /** Returns whether Flotilla has appended an entry by itself: for Raft, or to rotate the group's secret. */
 function isAutomatic(entry: Entry): boolean {
-  const payload = decodeProposal(entry)?.payload;
+  const content = decodeProposal(entry)?.content;
   return (
-    payload === undefined || (payload.kind === 'access-control' && decodeOperation(payload.body).kind === 'secret')
+    content === undefined || (content.kind === 'access-control' && decodeOperation(content.body).kind === 'secret')
   );
 }
 

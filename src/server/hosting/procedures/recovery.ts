@@ -21,7 +21,7 @@
 import { pause } from '../../../clock.ts';
 import { configurationIn } from '../../../core/configuration.ts';
 import type { Entry } from '../../../core/types.ts';
-import { isUnapplied } from '../../../machine/replicated-machine.ts';
+import { isUnapplied, missingIds } from '../../../machine/log/command-ids.ts';
 import { RaftError } from '../../../errors.ts';
 import type { Generation } from '../../../identity/group-generation.ts';
 import type { HostIdentity } from '../../../identity/host-keys.ts';
@@ -34,7 +34,6 @@ import { newGroupId } from '../../../storage/new-member.ts';
 import { CarriedRights } from '../recovery/carried-rights.ts';
 import { type RightsCheckpoint, latestOf } from '../catalog/checkpoint.ts';
 import type { HostedGroup } from '../groups/hosted-group.ts';
-import { missingIds } from '../../../machine/log/command-ids.ts';
 import type { SessionId } from '../../../machine/log/log-command.ts';
 import { findBranches, isDecodable } from '../recovery/branches.ts';
 import type { CollectedLog } from '../recovery/log-collection.ts';
@@ -43,9 +42,10 @@ import { encodeMerge, type Merge, planMerge } from '../recovery/merge-logs.ts';
 import { findReruns } from '../recovery/rerun-commands.ts';
 import type { ServerDeps } from '../groups/server-deps.ts';
 import { messageOf } from '../catalog/server-settings.ts';
-import { lastIndexOf, payloadKindOf, readStore, replay, type Replayed } from '../recovery/store-replay.ts';
+import { lastIndexOf, readStore, replay, type Replayed } from '../recovery/store-replay.ts';
 import { exportGroup } from '../../../storage/write-backup.ts';
 import { writeDurably } from '../catalog/server-files.ts';
+import { decodeEntry } from '../../../machine/log/entries.ts';
 
 /** How long a quorum gets to form before a group is considered to have lost it. */
 const majorityMs = 10_000;
@@ -362,7 +362,9 @@ async function keepAside(
 
 function describeLoss(stored: Backup, { log: backup, machine }: Replayed): string {
   const isMissing = (entry: Entry): boolean => isUnapplied(entry, (session) => machine.lastOf(session));
-  const dropped = stored.state.entries.filter((entry) => isMissing(entry) && payloadKindOf(entry) === 'command');
+  const dropped = stored.state.entries.filter(
+    (entry) => isMissing(entry) && decodeEntry(entry)?.content.kind === 'command',
+  );
   // Compacted entries cannot be counted.
   const count = `${stored.state.start.index > lastIndexOf(backup) ? 'at least ' : ''}${dropped.length}`;
   return `Dropped commands: ${count} (the log ended at index ${lastIndexOf(stored)}, the file at ${lastIndexOf(backup)})`;

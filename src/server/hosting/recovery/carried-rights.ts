@@ -6,8 +6,8 @@
 import type { Index, NodeId } from '../../../core/types.ts';
 import { RaftError } from '../../../errors.ts';
 import type { HostId, PersonId } from '../../../ids.ts';
-import { restoreSession } from '../../../machine/apply/group-seal.ts';
-import { type DecodedPayload, encodeLogCommand, encodePayload, sessionId } from '../../../machine/log/log-command.ts';
+import { restoreSession } from '../../../machine/log/disguises.ts';
+import { type DecodedPayload, encodeLogCommand, encodePayload } from '../../../machine/log/log-command.ts';
 import { AccessTable } from '../../../features/access-control/table/access-table.ts';
 import { maxFrameBytes } from '../../../transport/link.ts';
 import type { Author } from '../../../machine/author.ts';
@@ -103,7 +103,7 @@ export class CarriedRights extends AccessTable {
     const body = full.byteLength <= maxTableBytes ? full : this.anonymize().encode();
     if (body.byteLength > maxTableBytes) throw new RaftError('TOO_LARGE', 'the group has too many devices to restore');
     const head = { elapsedMs: 0, wallTime, versionLimit: version, proposer: member, sequence: 1, known: 0 };
-    const session = sessionId(restoreSession, last);
+    const session = restoreSession(last);
     const entry = (payload: DecodedPayload): Uint8Array =>
       encodeLogCommand({ ...head, session, payload: encodePayload(payload) });
     return [

@@ -4,20 +4,13 @@
  */
 import type { NodeId } from '../../../core/types.ts';
 import { deviceOf } from '../../../features/access-control/table/operations.ts';
-import { isReservedVersion } from '../../../machine/log/compatibility.ts';
-import { switchedVersion } from '../../../machine/log/due-entries.ts';
-import {
-  encodeLogCommand,
-  encodeUpgrade,
-  maxElapsedMs,
-  maxVersion,
-  type SessionId,
-} from '../../../machine/log/log-command.ts';
-import { type Fingerprint, releaseAfter, writtenFor } from '../../../machine/releases/fingerprint.ts';
-import { isFence, isSealSession } from '../../../machine/log/seal-entries.ts';
-import { placeholder } from '../../../member/commands/command-versions.ts';
+import { isLibrarySession, placeholder } from '../../../machine/log/disguises.ts';
+import { encodeLogCommand, encodeUpgrade, maxElapsedMs, type SessionId } from '../../../machine/log/log-command.ts';
+import type { Fingerprint } from '../../../machine/releases/fingerprint.ts';
+import { releaseAfter, writtenFor } from '../../../machine/releases/claims.ts';
 import { CarriedRights } from './carried-rights.ts';
 import type { Replayed, ReplayedProposal } from './store-replay.ts';
+import { isSetting } from '../../../machine/log/entries.ts';
 
 export interface Merge {
   readonly base: Replayed;
@@ -30,14 +23,12 @@ export interface Merge {
 }
 
 /** Returns whether a proposal changes the application's state or version. `mergeRights` handles the permissions. */
-const isRepeated = ({ payload, outcome }: ReplayedProposal): boolean =>
-  payload.kind !== 'access-control' && outcome !== 'rejected';
-
-const isSwitch = ({ head, payload }: ReplayedProposal): boolean => switchedVersion(head.session, payload) !== null;
+const isRepeated = ({ content, outcome }: ReplayedProposal): boolean =>
+  content.kind !== 'access-control' && outcome !== 'rejected';
 
 /** Returns whether a command was written for another release. Two histories can upgrade to one number (C26). */
-function isOfOtherRelease({ head, payload }: ReplayedProposal, running: Fingerprint | null): boolean {
-  const written = writtenFor(head.session, payload);
+function isOfOtherRelease({ head, content }: ReplayedProposal, running: Fingerprint | null): boolean {
+  const written = writtenFor(head.session, content);
   return running !== null && written !== null && written !== running;
 }
 
@@ -58,7 +49,7 @@ function mergeInto(base: Replayed, branches: readonly Replayed[]): Merge {
   let lost = 0;
   for (const branch of branches.filter((other) => other !== base)) {
     for (const proposal of branch.proposals) {
-      const { head, payload, author } = proposal;
+      const { head, content, author } = proposal;
       const { session, sequence } = head;
       if (sequence !== lastOf(session) + 1 || base.machine.isForgotten(session)) continue;
       if ((author !== undefined) !== base.table.isEnabled) continue;
@@ -66,12 +57,11 @@ function mergeInto(base: Replayed, branches: readonly Replayed[]): Merge {
       if ((users.get(deviceOf(session)) ?? author?.id) !== author?.id) continue;
       const running = version ?? head.versionLimit;
       // A reducer receives only commands of its own version and release.
-      const isForeign = payload.version !== running || isOfOtherRelease(proposal, release);
-      if (isRepeated(proposal) && payload.kind === 'command' && isForeign) continue;
-      const isSetting = isReservedVersion(payload.version) || isSwitch(proposal) || isSealSession(session);
-      const isUpgrade = isRepeated(proposal) && payload.kind === 'upgrade' && !isSetting;
-      version = isUpgrade ? Math.max(running, payload.version) : running;
-      if (isRepeated(proposal)) release = releaseAfter(release, session, payload, running, version);
+      const isForeign = content.version !== running || isOfOtherRelease(proposal, release);
+      if (isRepeated(proposal) && content.kind === 'command' && isForeign) continue;
+      const isUpgrade = isRepeated(proposal) && content.kind === 'upgrade';
+      version = isUpgrade ? Math.max(running, content.version) : running;
+      if (isRepeated(proposal)) release = releaseAfter(release, session, content, running, version);
       users.set(deviceOf(session), author?.id);
       reached.set(session, sequence);
       appended.push(proposal);
@@ -79,7 +69,7 @@ function mergeInto(base: Replayed, branches: readonly Replayed[]): Merge {
     lost += countLost(branch, (session) => (base.machine.isForgotten(session) ? Infinity : lastOf(session)));
   }
   // A seal alone needs no merge, because a page seals the base again.
-  const isNeeded = appended.some((proposal) => isRepeated(proposal) && !isSealSession(proposal.head.session));
+  const isNeeded = appended.some((proposal) => isRepeated(proposal) && !isLibrarySession(proposal.head.session));
   if (isNeeded) return { base, appended, version, lost };
   return { base, appended: [], version: base.checkpoint.version, lost };
 }
@@ -107,15 +97,16 @@ export function encodeMerge(
     reached += elapsedMs;
     return elapsedMs;
   };
-  const hasDue = base.machine.dueSince !== null || appended.some(isSwitch);
+  const hasDue =
+    base.machine.running.dueSince !== null || appended.some(({ content }) => content.kind === 'due-switch');
   let { isFenced } = base.machine.sealing;
   const payloadOf = (proposal: ReplayedProposal): Uint8Array => {
-    const { head, payload } = proposal;
+    const { head, content } = proposal;
     // The placeholder only takes the sequence number.
     if (!isRepeated(proposal)) return placeholder;
-    isFenced ||= head.versionLimit === maxVersion && isFence(head.session, payload);
+    isFenced ||= content.kind === 'fence' && content.version <= head.versionLimit;
     // If the fence was compacted, an upgrade with terms would be ignored, and with it the rest of its session.
-    return payload.kind === 'upgrade' && !isFenced ? encodeUpgrade(payload) : head.payload;
+    return isSetting(content) && !isFenced ? encodeUpgrade(content) : head.payload;
   };
   const commands = appended.flatMap((proposal) => {
     // A due entry keeps its time, without which it would have no effect. It repeats nothing that the base has applied.

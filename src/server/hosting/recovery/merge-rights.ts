@@ -39,9 +39,9 @@ function onlyAdmits({ machine, proposals }: Replayed, other: Replayed): boolean 
   const lastOf = (session: SessionId): number =>
     other.machine.isForgotten(session) ? Infinity : other.machine.lastOf(session);
   const missing = machine.sessionProgress.reduce((sum, [id, last]) => sum + Math.max(0, last - lastOf(id)), 0);
-  const harmless = proposals.filter(({ head, payload, outcome }) => {
+  const harmless = proposals.filter(({ head, content, outcome }) => {
     if (head.sequence <= lastOf(head.session) || outcome === 'unknown') return false;
-    return payload.kind !== 'access-control' || outcome === 'rejected' || isAdmission(decodeOperation(payload.body));
+    return content.kind !== 'access-control' || outcome === 'rejected' || isAdmission(decodeOperation(content.body));
   });
   return harmless.length === missing;
 }
@@ -82,11 +82,11 @@ function isIncluded({ machine }: Replayed, other: Replayed, session: SessionId):
 function repeatOperations(rights: CarriedRights, branch: Replayed, first: Replayed): void {
   // A later leader has overwritten such a tail, so its grants may be older than the first branch's restrictions.
   const lastGrant = isMoreUpToDate(first.log, branch.log) ? branch.log.state.hardState.commit : Infinity;
-  for (const { index, head, payload, outcome } of branch.proposals) {
+  for (const { index, head, content, outcome } of branch.proposals) {
     const { session, sequence, wallTime } = head;
-    if (payload.kind !== 'access-control' || outcome !== 'applied' || sequence <= first.machine.lastOf(session))
+    if (content.kind !== 'access-control' || outcome !== 'applied' || sequence <= first.machine.lastOf(session))
       continue;
-    const operation = decodeOperation(payload.body);
+    const operation = decodeOperation(content.body);
     const author = rights.authorOf(deviceOf(session));
     // The recovery rotates the secret anyway.
     if (author === null || operation.kind === 'secret' || operation.kind === 'recover') continue;

@@ -15,8 +15,8 @@ export interface RerunRange {
 }
 
 /** Includes the commands that a reducer or `may` has rejected, which a server cannot tell from the applied ones. */
-const reachesMachine = ({ payload, outcome }: ReplayedProposal): boolean =>
-  payload.kind === 'command' && outcome !== 'rejected';
+const reachesMachine = ({ content, outcome }: ReplayedProposal): boolean =>
+  content.kind === 'command' && outcome !== 'rejected';
 
 /**
  * Returns the commands that the merge appends, and those that were resent and have run on both sides of a fork. Only

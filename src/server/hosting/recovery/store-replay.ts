@@ -10,9 +10,9 @@ import type { GroupId } from '../../../ids.ts';
 import { ReplicatedMachine } from '../../../machine/replicated-machine.ts';
 import type { Author } from '../../../machine/author.ts';
 import { proposalIn } from '../../../machine/log/command-ids.ts';
-import { dueSession } from '../../../machine/log/due-entries.ts';
-import { type DecodedPayload, decodePayload, type LogCommand } from '../../../machine/log/log-command.ts';
-import { type Fingerprint, releaseAfter, taggedRelease } from '../../../machine/releases/fingerprint.ts';
+import { type LogCommand } from '../../../machine/log/log-command.ts';
+import { type Fingerprint, taggedRelease } from '../../../machine/releases/fingerprint.ts';
+import { releaseAfter } from '../../../machine/releases/claims.ts';
 import { SectionReader, sharedSections } from '../../../machine/snapshot/snapshot-stream.ts';
 import { statelessMachine } from '../../../machine/define/stateless-machine.ts';
 import { type ProofContext, authenticateEntry } from '../../../features/access-control/member/entry-proofs.ts';
@@ -26,12 +26,13 @@ import type { BackupFile } from '../../../storage/read-backup.ts';
 import { recordBytes } from '../../../storage/record-format.ts';
 import { verifiedStateIn } from '../../../storage/restore-backup.ts';
 import type { RightsCheckpoint } from '../catalog/checkpoint.ts';
+import { decodeEntry, isProposed, type Proposed } from '../../../machine/log/entries.ts';
 
 /** A proposal that has taken its sequence number in a replayed log. */
 export interface ReplayedProposal {
   readonly index: Index;
   readonly head: LogCommand;
-  readonly payload: DecodedPayload;
+  readonly content: Proposed;
   readonly author: Author | undefined;
   readonly proposer: NodeId | null;
   /** Without the application's reducer, only Flotilla's own checks reject. Unknown if the snapshot includes it. */
@@ -54,8 +55,8 @@ export interface Replayed {
   readonly table: AccessTable;
   readonly machine: Pick<
     ReplicatedMachine<null, never, null>,
-    'lastOf' | 'isForgotten' | 'sessionProgress' | 'time' | 'dueSince' | 'sealing'
-  >;
+    'lastOf' | 'isForgotten' | 'sessionProgress' | 'time' | 'sealing'
+  > & { readonly running: { readonly dueSince: number | null } };
   readonly proposals: readonly ReplayedProposal[];
   /** The release that the group runs at the end of the log; null if that is unknown, or its machine has none. */
   readonly release: Fingerprint | null;
@@ -106,19 +107,6 @@ export async function proofsOf(
   });
 }
 
-export function decodeProposal(entry: Entry): Pick<ReplayedProposal, 'index' | 'head' | 'payload'> | null {
-  const head = proposalIn(entry);
-  try {
-    return head && { index: entry.index, head, payload: decodePayload(head.payload) };
-  } catch {
-    return null;
-  }
-}
-
-/** Returns the kind of an entry's payload, or null if it has none. */
-export const payloadKindOf = (entry: Entry): DecodedPayload['kind'] | null =>
-  decodeProposal(entry)?.payload.kind ?? null;
-
 /** @param from the index after which `proposals` starts; by default, that of the snapshot */
 export async function replay(identity: HostIdentity, group: GroupId, backup: Backup, from?: Index): Promise<Replayed> {
   const { state, read, generation } = backup;
@@ -139,21 +127,21 @@ export async function replay(identity: HostIdentity, group: GroupId, backup: Bac
   const proposals: ReplayedProposal[] = [];
   const due: ReplayedDue[] = [];
   const apply = (entry: Entry, proof: Proof | undefined): void => {
-    const proposal = decodeProposal(entry);
-    const author = proposal === null ? undefined : table.authorIn(proposal.head.session);
+    const head = proposalIn(entry);
+    const content = decodeEntry(entry)?.content;
+    const author = head === null ? undefined : table.authorIn(head.session);
     const running = machine.version;
     const effect = entry.index > restored ? machine.apply(entry, proof) : null;
-    if (proposal === null) {
-      const head = proposalIn(entry);
-      if (head?.session === dueSession) due.push({ head, time: entry.index > restored ? machine.time : null });
-      return;
-    }
-    const proposer = machine.proposerOf(proposal.head.session);
+    if (head === null || content === undefined) return;
+    if (content.kind === 'due') due.push({ head, time: entry.index > restored ? machine.time : null });
+    if (!isProposed(content)) return;
+    const proposal = { index: entry.index, head, content };
+    const proposer = machine.proposerOf(head.session);
     const outcome = effect?.kind === 'effect' ? effect.verdict.kind : null;
     if (outcome === 'applied' || outcome === 'rejected')
       proposals.push({ ...proposal, author, proposer, outcome, time: machine.time, dueBefore: due.splice(0) });
-    const { session, sequence } = proposal.head;
-    if (outcome === 'applied') release = releaseAfter(release, session, proposal.payload, running, machine.version);
+    const { session, sequence } = head;
+    if (outcome === 'applied') release = releaseAfter(release, session, content, running, machine.version);
     const isInSnapshot = entry.index <= restored && sequence <= machine.lastOf(session);
     if (isInSnapshot && (proof !== 'none' || !table.isEnabled))
       proposals.push({ ...proposal, author, proposer, outcome: 'unknown', dueBefore: due.splice(0) });

@@ -37,7 +37,7 @@ function branchOf(term: number, operations: readonly Operation[], isCompacted: b
     return {
       index: i + 1,
       head,
-      payload: { kind: 'access-control', version: 1, body },
+      content: { kind: 'access-control', version: 1, body },
       author: backend,
       proposer: null,
       outcome: 'applied',
@@ -56,7 +56,7 @@ function branchOf(term: number, operations: readonly Operation[], isCompacted: b
       lastOf,
       isForgotten: () => false,
       sessionProgress: [[session, index]],
-      dueSince: null,
+      running: { dueSince: null },
       time: 0,
       sealing: new GroupSeal(),
     },

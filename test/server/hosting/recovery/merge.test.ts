@@ -26,12 +26,13 @@ import { noSnapshot } from '../../../../src/storage/new-member.ts';
 import { RaftError } from '../../../../src/errors.ts';
 import { Browsers } from '../../../features/access-control/browsers.ts';
 import { copyLogOf } from '../../../../src/features/recovery/running-log.ts';
-import { payloadKindOf, replay } from '../../../../src/server/hosting/recovery/store-replay.ts';
-import { duePayload, dueSession, switchPayload, switchSession } from '../../../../src/machine/log/due-entries.ts';
+import { replay } from '../../../../src/server/hosting/recovery/store-replay.ts';
+import { duePayload, dueSession, haltingPayload, switchSession } from '../../../../src/machine/log/disguises.ts';
 import { ReplicatedMachine } from '../../../../src/machine/replicated-machine.ts';
 import { callEntry, commandEntry } from '../../../machine/log.ts';
 import { fork, type ListMachine } from '../../../machine/releases/lists.ts';
 import { timers } from '../../../machine/timers.ts';
+import { decodeEntry } from '../../../../src/machine/log/entries.ts';
 
 const identity = await makeIdentity();
 const member = 'member' as NodeId;
@@ -212,7 +213,8 @@ test.each([
   });
   await browsers.outcome(editor.propose('overwritten'));
   const { state, ...rest } = await storedLog();
-  const index = state.entries.findLast((entry) => payloadKindOf(entry) === 'command')?.index ?? expect.fail();
+  const index =
+    state.entries.findLast((entry) => decodeEntry(entry)?.content.kind === 'command')?.index ?? expect.fail();
   const hardState = { ...state.hardState, commit: given.isCommitted ? index : index - 1 };
   const tail = { ...rest, state: { ...state, hardState } };
   if (given.change === 'removed') await browsers.outcome(owner.users.remove(browsers.user(1)));
@@ -248,7 +250,7 @@ test("I11 a merge repeats a branch's due command before the commands that follow
   const base = [start, commandEntry(timers, { id: 'base' }, { index: 2 })];
   const { merge, log } = await mergeTimers(base, [
     start,
-    callEntry(switchPayload, { index: 2, sequence: 1, session: switchSession('b', 1, 0) }),
+    callEntry(haltingPayload, { index: 2, sequence: 1, session: switchSession('b', 1, 0) }),
     callEntry(duePayload, { index: 3, sequence: 1, session: dueSession, elapsedMs: 4000 }),
     commandEntry(timers, { id: 'branch' }, { index: 4, sequence: 1, session: 'b' as SessionId }),
   ]);
@@ -261,7 +263,7 @@ test('I11 a merge does not shorten a deadline that a branch has set', async () =
   const base = [start, commandEntry(timers, { id: 'base' }, { index: 2 })];
   const { log } = await mergeTimers(base, [
     start,
-    callEntry(switchPayload, { index: 2, sequence: 1, session: switchSession('b', 1, 0) }),
+    callEntry(haltingPayload, { index: 2, sequence: 1, session: switchSession('b', 1, 0) }),
     commandEntry(timers, { id: 'x', inMs: 5000 }, { index: 3, sequence: 1, session, elapsedMs: 60_000 }),
     callEntry(duePayload, { index: 4, sequence: 1, session: dueSession }),
     commandEntry(timers, { id: 'in time' }, { index: 5, sequence: 2, session }),

@@ -7,7 +7,7 @@ import type { Backup } from '../../../../src/features/recovery/new-generation.ts
 import type { GroupId } from '../../../../src/ids.ts';
 import { importStore } from '../../../../src/node/index.ts';
 import { nameOfStore } from '../../../../src/server/hosting/backup/backup-folder.ts';
-import { lastIndexOf, payloadKindOf, readStore } from '../../../../src/server/hosting/recovery/store-replay.ts';
+import { lastIndexOf, readStore } from '../../../../src/server/hosting/recovery/store-replay.ts';
 import { isMoreUpToDate, withoutOverwrittenTail } from '../../../../src/server/hosting/recovery/uncommitted-tail.ts';
 import { AccessTable } from '../../../../src/features/access-control/table/access-table.ts';
 import { writeStore } from '../../../../src/cli/store-export.ts';
@@ -15,6 +15,7 @@ import type { LevelDatabase } from '../../../../src/storage/key-value/leveldb.ts
 import { storeNewMember } from '../../../../src/storage/new-member.ts';
 import { list } from '../../../host/tabs.ts';
 import { addGroup, openCore, openDatabase, startDate, temporaryFolder, withHost } from '../fixture.ts';
+import { decodeEntry } from '../../../../src/machine/log/entries.ts';
 
 async function storeIn(database: LevelDatabase, group: GroupId): Promise<Backup> {
   const record = (await database.group(group)) ?? expect.unreachable('the group is not stored');
@@ -22,7 +23,7 @@ async function storeIn(database: LevelDatabase, group: GroupId): Promise<Backup>
 }
 
 const commandsOf = ({ state }: Backup): readonly Entry[] =>
-  state.entries.filter((entry) => payloadKindOf(entry) === 'command');
+  state.entries.filter((entry) => decodeEntry(entry)?.content.kind === 'command');
 
 /** Stores a group whose only command lies beyond the commit index, and exports it to a backup folder. */
 async function afterPowerLoss() {
