@@ -2,7 +2,7 @@
  * Loaded into the processes of `examples/sqlite` with `--import`. It kills the process with SIGKILL right after the
  * statement that `KILL_AT` selects, and reports how many commands it applied and how much memory it used.
  */
-import Database from 'better-sqlite3';
+import { DatabaseSync, StatementSync } from 'node:sqlite';
 
 const [pattern = '', count = '0'] = (process.env.KILL_AT ?? '').split('#');
 let remaining = Number(count);
@@ -14,11 +14,10 @@ function executed(sql: string): void {
   if (pattern !== '' && sql.includes(pattern) && --remaining === 0) process.kill(process.pid, 'SIGKILL');
 }
 
-type Method<Result> = (this: { readonly source: string }, ...values: unknown[]) => Result;
+type Method<Result> = (this: { readonly sourceSQL: string }, ...values: unknown[]) => Result;
 
-const sample = new Database(':memory:');
-const connections = Object.getPrototypeOf(sample) as { exec: Method<unknown> };
-const statements = Object.getPrototypeOf(sample.prepare('SELECT 1')) as {
+const connections = DatabaseSync.prototype as unknown as { exec: Method<unknown> };
+const statements = StatementSync.prototype as unknown as {
   run: Method<unknown>;
   iterate: Method<Iterable<unknown>>;
 };
@@ -31,12 +30,12 @@ connections.exec = function (sql) {
 };
 statements.run = function (...values) {
   const result = run.apply(this, values);
-  executed(this.source);
+  executed(this.sourceSQL);
   return result;
 };
 statements.iterate = function* (...values) {
   for (const row of iterate.apply(this, values)) {
-    executed(this.source);
+    executed(this.sourceSQL);
     yield row;
   }
 };

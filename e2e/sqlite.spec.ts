@@ -4,7 +4,7 @@
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -21,31 +21,14 @@ let folder = '';
 const running = new Set<ChildProcess>();
 
 test.beforeAll(() => {
-  test.setTimeout(900_000);
   folder = mkdtempSync(join(tmpdir(), 'flotilla-sqlite-'));
-  // Compile better-sqlite3 without a download, against this Node's headers. Optimization would take minutes.
-  const compiler = {
-    npm_config_nodedir: join(realpathSync(process.execPath), '../..'),
-    CFLAGS: '-O0 -w',
-    CXXFLAGS: '-O0 -w',
-  };
-  const run = (command: string, args: readonly string[], cwd = folder): string =>
-    execFileSync(command, args, {
-      cwd,
-      encoding: 'utf8',
-      env: { ...process.env, ...compiler },
-      stdio: ['ignore', 'pipe', 2],
-    });
+  const npm = (...args: readonly string[]): string =>
+    execFileSync('npm', args, { cwd: folder, encoding: 'utf8', stdio: ['ignore', 'pipe', 2] });
   const filter = (path: string): boolean => !/sqlite\/(node_modules|data|package-lock\.json)$/.test(path);
   cpSync(at('examples/sqlite'), folder, { recursive: true, filter });
   cpSync(at('e2e/sqlite-crashes.ts'), join(folder, 'crashes.ts'));
-  const packed = run('npm', ['pack', '--silent', at('')]).trim();
-  run('npm', ['install', '--silent', '--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts', `./${packed}`]);
-  run(
-    'npm',
-    ['run', '--silent', 'build-release', '--', '--loglevel=error'],
-    join(folder, 'node_modules/better-sqlite3'),
-  );
+  const packed = npm('pack', '--silent', at('')).trim();
+  npm('install', '--silent', '--prefer-offline', '--no-audit', '--no-fund', `./${packed}`);
 });
 
 test.afterAll(() => {
@@ -78,14 +61,7 @@ class Member {
    * @param killAt a part of an SQL statement, `#`, and the number of its execution after which the process dies
    */
   async start(killAt = ''): Promise<void> {
-    const options = [
-      `--max-old-space-size=${heapMegabytes}`,
-      '--expose-gc',
-      '--import',
-      'tsx',
-      '--import',
-      './crashes.ts',
-    ];
+    const options = [`--max-old-space-size=${heapMegabytes}`, '--expose-gc', '--import', './crashes.ts'];
     const child = spawn(process.execPath, [...options, 'main.ts', ...this.#args], {
       cwd: folder,
       env: { ...process.env, KILL_AT: killAt },
@@ -142,7 +118,7 @@ test('the SQLite example rejects a name that a snapshot would change @long', () 
       console.log(await group.propose(encode({ name })).then(() => 'applied', (error) => error.code));
     group.close();
   `;
-  const args = ['--import', 'tsx', '--input-type=module', '--eval', program];
+  const args = ['--input-type=module', '--eval', program];
   expect(execFileSync(process.execPath, args, { cwd: folder, encoding: 'utf8' })).toBe('applied\nREJECTED\nREJECTED\n');
 });
 

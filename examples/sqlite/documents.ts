@@ -1,7 +1,7 @@
 /** A replicated table of documents in SQLite. Only the rows in use are in memory, so the table can be of any size. */
 import { join } from 'node:path';
+import { DatabaseSync, type SQLInputValue } from 'node:sqlite';
 import { crc32 } from 'node:zlib';
-import Database from 'better-sqlite3';
 import {
   type Checkpoint,
   definePersistentMachine,
@@ -14,7 +14,7 @@ interface Document {
   readonly name: string;
   /** How often the document has been written. */
   readonly revision: number;
-  readonly body: Buffer;
+  readonly body: Uint8Array;
 }
 
 /** The number of commands so far, and a running checksum of them. */
@@ -29,6 +29,8 @@ export interface Queries {
   totals(): Totals;
 }
 
+type Fields = Record<string, SQLInputValue>;
+
 const columns = '(name TEXT PRIMARY KEY, revision INTEGER NOT NULL, body BLOB NOT NULL)';
 
 /** A command, like a section of a snapshot, is a line of JSON followed by a body. */
@@ -36,38 +38,45 @@ export function encode(head: object, body: Uint8Array = new Uint8Array()): Buffe
   return Buffer.concat([Buffer.from(`${JSON.stringify(head)}\n`), body]);
 }
 
-function decode(bytes: Uint8Array): { readonly head: Record<string, unknown>; readonly body: Buffer } {
+function decode(bytes: Uint8Array): { readonly head: Fields; readonly body: Buffer } {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const end = buffer.indexOf('\n');
   return {
-    head: JSON.parse(buffer.toString('utf8', 0, end)) as Record<string, unknown>,
+    head: JSON.parse(buffer.toString('utf8', 0, end)) as Fields,
     body: buffer.subarray(end + 1),
   };
 }
 
-const totalsIn = (db: Database.Database): Totals => db.prepare('SELECT writes, checksum FROM totals').get() as Totals;
+/** Opens a connection that waits up to five seconds for a lock. */
+const connect = (file: string): DatabaseSync => new DatabaseSync(file, { timeout: 5000 });
+
+const totalsIn = (db: DatabaseSync): Totals =>
+  db.prepare('SELECT writes, checksum FROM totals').get() as unknown as Totals;
+
+/** The low byte of the code of each violated constraint: `SQLITE_CONSTRAINT`. */
+const constraintCode = 19;
 
 class Documents implements PersistentMachine<Queries> {
-  readonly #db: Database.Database;
+  readonly #db: DatabaseSync;
   state: Queries;
 
   constructor(file: string) {
-    const db = new Database(file);
-    db.pragma('journal_mode = WAL');
+    const db = connect(file);
+    db.exec('PRAGMA journal_mode = WAL');
     // A power failure may lose the latest transactions. Flotilla then applies their commands again.
-    db.pragma('synchronous = NORMAL');
+    db.exec('PRAGMA synchronous = NORMAL');
     db.exec(`
       CREATE TABLE IF NOT EXISTS documents ${columns};
       CREATE TABLE IF NOT EXISTS totals AS SELECT 0 AS writes, 0 AS checksum;
       CREATE TABLE IF NOT EXISTS checkpoint (id INTEGER PRIMARY KEY, "index" INTEGER NOT NULL, data BLOB NOT NULL);
     `);
-    const select = db.prepare<[string], Document>('SELECT * FROM documents WHERE name = ?');
+    const select = db.prepare('SELECT * FROM documents WHERE name = ?');
     this.#db = db;
-    this.state = { get: (name) => select.get(name), totals: () => totalsIn(db) };
+    this.state = { get: (name) => select.get(name) as Document | undefined, totals: () => totalsIn(db) };
   }
 
   checkpoint(): Checkpoint | null {
-    return this.#db.prepare<[], Checkpoint>('SELECT "index", data FROM checkpoint').get() ?? null;
+    return (this.#db.prepare('SELECT "index", data FROM checkpoint').get() as Checkpoint | undefined) ?? null;
   }
 
   begin(): void {
@@ -78,7 +87,7 @@ class Documents implements PersistentMachine<Queries> {
   apply(command: Uint8Array): Uint8Array {
     const { head, body } = decode(command);
     const { name } = head;
-    // Reject a command before changing anything, or wrap the changes in `db.transaction`, which nests.
+    // Reject a command before changing anything, or wrap the changes in a `SAVEPOINT`, which nests.
     if (typeof name !== 'string' || name === '') throw new Error('a document needs a name');
     // SQLite returns a lone surrogate as U+FFFD, so a snapshot would change such a name.
     if (/\p{Surrogate}/u.test(name)) throw new Error('a name must be well-formed Unicode');
@@ -97,12 +106,14 @@ class Documents implements PersistentMachine<Queries> {
 
   /** Reads through a second connection, whose transaction does not see the commands that are applied meanwhile. */
   *snapshot(): Generator<Uint8Array> {
-    const reader = new Database(this.#db.memory ? this.#db.serialize() : this.#db.name);
+    const file = this.#db.location();
+    const reader = connect(file ?? ':memory:');
     try {
+      if (file === null) reader.deserialize(this.#db.serialize());
       reader.exec('BEGIN');
       yield encode(totalsIn(reader));
-      for (const { body, ...head } of reader.prepare<[], Document>('SELECT * FROM documents').iterate()) {
-        yield encode(head, body);
+      for (const { body, ...head } of reader.prepare('SELECT * FROM documents').iterate()) {
+        yield encode(head, body as Uint8Array);
       }
     } finally {
       reader.close();
@@ -114,7 +125,7 @@ class Documents implements PersistentMachine<Queries> {
     const db = this.#db;
     db.exec(`DROP TABLE IF EXISTS incoming; CREATE TABLE incoming ${columns}`);
     const insert = db.prepare('INSERT INTO incoming VALUES (:name, :revision, :body)');
-    let totals: object | undefined;
+    let totals: Fields | undefined;
     return {
       write: (section) => {
         const { head, body } = decode(section);
@@ -123,7 +134,7 @@ class Documents implements PersistentMachine<Queries> {
       },
       end: () => {
         db.exec('DROP TABLE documents; ALTER TABLE incoming RENAME TO documents');
-        db.prepare('UPDATE totals SET writes = :writes, checksum = :checksum').run(totals);
+        db.prepare('UPDATE totals SET writes = :writes, checksum = :checksum').run({ ...totals });
         this.state = { ...this.state };
       },
     };
@@ -145,6 +156,7 @@ export function documentsIn(directory: string): MachineDefinition<Queries, Uint8
     open: ({ group }) => new Documents(join(directory, `${group}.sqlite`)),
     create: () => new Documents(':memory:'),
     // A violated constraint is the same on every member. A full disk or a locked file is not.
-    isStorageError: (error) => error instanceof Database.SqliteError && !error.code.startsWith('SQLITE_CONSTRAINT'),
+    isStorageError: (error) =>
+      error instanceof Error && 'errcode' in error && Number(error.errcode) % 256 !== constraintCode,
   });
 }
