@@ -25,17 +25,16 @@ type Phone = Group<Table, Command, string, ClassPresence>;
 
 declare const connections: RTCPeerConnection[];
 
-/**
- * A script that records a page's connections. It is a string, because `tsx` adds a class helper that the page lacks.
- */
-const watchConnections = `
-  globalThis.connections = [];
+/** Runs in a page, and records its connections. */
+function watchConnections(): void {
+  Object.assign(globalThis, { connections: [] });
   globalThis.RTCPeerConnection = class extends RTCPeerConnection {
-    constructor(configuration) {
+    constructor(configuration?: RTCConfiguration) {
       super(configuration);
       connections.push(this);
     }
-  };`;
+  };
+}
 
 interface Bytes {
   readonly sent: number;
@@ -119,7 +118,7 @@ export const classroom: Measure = async (report, { isSmallest }) => {
   if (browser === undefined) throw new Error('the profile has no browser');
   const page = await context.newPage();
   step('the live page to load');
-  await page.addInitScript({ content: watchConnections });
+  await page.addInitScript(watchConnections);
   await page.goto(`${site}live/?signaling=${encodeURIComponent(signaling.url)}`, { timeout: 0 });
   await untilShown(page, frames);
   const invite = await page.evaluate(() => location.hash);

@@ -2,6 +2,7 @@
 import { Argument } from '@commander-js/extra-typings';
 import { command, nonEmpty, usageError, wholeNumber } from '../scripts/shared/command-line.ts';
 import { print } from '../scripts/shared/figures.ts';
+import '../scripts/shared/source-paths.ts';
 import { benchmarks } from './benchmarks.ts';
 import { watch } from './watchdog.ts';
 

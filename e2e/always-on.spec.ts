@@ -9,7 +9,7 @@ import { expect, test } from './fixtures.ts';
 type Member = ChildProcessByStdio<null, Readable, null>;
 
 function run(directory: string, ...invites: readonly string[]): Member {
-  const command = ['--import', 'tsx', at('toolkit/bin/cli.ts'), 'member', '--json', '--data', directory, ...invites];
+  const command = [at('toolkit/bin/cli.ts'), 'member', '--json', '--data', directory, ...invites];
   return spawn(process.execPath, command, { cwd: at(''), stdio: ['ignore', 'pipe', 'inherit'] });
 }
 

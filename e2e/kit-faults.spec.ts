@@ -53,7 +53,7 @@ test.describe('behind a launcher', () => {
     const source = new URL('../toolkit/playwright/chromium-process.ts', import.meta.url).href;
     const script = `import { ChromiumProcess } from '${source}';
       console.log(await new ChromiumProcess(${JSON.stringify(launchedBy('"$@"'))}).address);`;
-    const worker = spawn(process.execPath, ['--import', 'tsx', '--input-type=module', '--eval', script]);
+    const worker = spawn(process.execPath, ['--input-type=module', '--eval', script]);
     const address = String(await once(worker.stdout, 'data'));
     expect.soft(await responds(address)).toBe(true);
     worker.kill('SIGKILL');

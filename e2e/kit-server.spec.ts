@@ -65,7 +65,7 @@ test('opens a page that has its own server, and injects faults into the links to
 
 test("starts and stops the application's own command, with its child processes @long", async ({ cluster, profile }) => {
   const port = await freePort();
-  const script = '"$0" --import tsx "$1" serve --port "$2" --data "$3"; true';
+  const script = '"$0" "$1" serve --port "$2" --data "$3"; true';
   const command = ['sh', '-c', script, process.execPath, at('toolkit/bin/cli.ts'), String(port), profile];
   const group = await cluster({ members: 0, server: { command, port } });
   const isUp = (): Promise<boolean> => fetch(`http://127.0.0.1:${port}/`).then(Boolean, () => false);

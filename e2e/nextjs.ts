@@ -33,7 +33,7 @@ export interface ExampleProcess {
  */
 export async function startExample(folder: string, settings: Record<string, string>): Promise<ExampleProcess> {
   const env = { ...environment, HOST: '127.0.0.1', JWT_SECRET: 'the secret that all processes of a test share' };
-  const child = spawn(process.execPath, ['--import', 'tsx', 'server.ts'], {
+  const child = spawn(process.execPath, ['server.ts'], {
     cwd: folder,
     env: { ...env, ...settings },
     stdio: ['ignore', 'pipe', 'inherit'],

@@ -7,7 +7,7 @@ import { at } from '../scripts/shared/pages.ts';
 /** Serves the demo for the duration of `use`, which gets the address of the landing page. */
 export async function withNpmStart(use: (address: string) => Promise<void>): Promise<void> {
   const ports = ['--port', '0', '--signaling-port', '0'];
-  const command = ['--import', 'tsx', 'scripts/start.ts', '--host', '127.0.0.2', ...ports];
+  const command = ['scripts/start.ts', '--host', '127.0.0.2', ...ports];
   const started = spawn(process.execPath, command, { cwd: at('.'), stdio: ['ignore', 'pipe', 'inherit'] });
   try {
     await use(await addressIn(started.stdout));

@@ -26,7 +26,7 @@ export interface Served {
  * @param port the port to listen on; 0 picks a free port
  */
 export function serve(port: number, ...given: readonly string[]): Promise<Served> {
-  return serveWith(['--import', 'tsx', at('toolkit/bin/cli.ts')], port, ...given);
+  return serveWith([at('toolkit/bin/cli.ts')], port, ...given);
 }
 
 /** Like `serve`, with Node's arguments for another build of the command. */

@@ -112,7 +112,7 @@ test('the WAN rig removes its namespaces, processes and files after its owner is
     namespaces.create('site');
     const { child } = await namespaces.start('site', ['sh', '-c', 'echo ready; exec sleep 600'], { ready: /ready/ });
     console.log(JSON.stringify({ directory: namespaces.directory, pid: child.pid }));`;
-  const owner = spawn(process.execPath, ['--import', 'tsx', '--input-type=module', '--eval', script], {
+  const owner = spawn(process.execPath, ['--input-type=module', '--eval', script], {
     cwd: at(''),
     stdio: ['ignore', 'pipe', 'inherit'],
   });

@@ -1,4 +1,4 @@
-/** `npx tsx scripts/picture.ts`: takes the manual's screenshots and the site's link preview. */
+/** `node scripts/picture.ts`: takes the manual's screenshots and the site's link preview. */
 import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

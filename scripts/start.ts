@@ -93,7 +93,7 @@ The documentation is being built. This page reloads when it is ready, in about a
 function documentation(folder: string): Plugin {
   let built: Promise<boolean> | null = null;
   const build = async (): Promise<boolean> => {
-    await promisify(execFile)(process.execPath, ['--import', 'tsx', 'scripts/docs.ts'], { cwd: at('') });
+    await promisify(execFile)(process.execPath, ['scripts/docs.ts'], { cwd: at('') });
     cpSync(at('dist/site/docs'), `${folder}/docs`, { recursive: true });
     return true;
   };

@@ -1,5 +1,5 @@
 /**
- * `npx tsx scripts/wire-format.ts`: regenerates the kind numbers and test vectors in docs/internals/wire-format.md
+ * `node scripts/wire-format.ts`: regenerates the kind numbers and test vectors in docs/internals/wire-format.md
  * after an intended format change. Review the diff before you commit it: released versions must still decode it.
  */
 import { readFileSync, writeFileSync } from 'node:fs';

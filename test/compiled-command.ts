@@ -1,6 +1,6 @@
 /**
- * Compiles a CLI for tests that start it often: Node starts the compiled script in a quarter of the time that tsx
- * takes. Test files in one process share the compiled script. This file is also Vitest's global setup, whose teardown
+ * Compiles a CLI for tests that start it often: Node starts the compiled script in a third of the time of its
+ * sources. Test files in one process share the compiled script. This file is also Vitest's global setup, whose teardown
  * deletes the scripts.
  */
 import { rmSync } from 'node:fs';

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 
 /** Always asks for a dry run, so that a broken check publishes nothing. */
 function deploy(args: readonly string[], variables: object = {}): { status: number | null; stderr: string } {
-  const command = ['--import', 'tsx', 'scripts/deploy.ts', '--dry-run', ...args];
+  const command = ['scripts/deploy.ts', '--dry-run', ...args];
   return spawnSync(process.execPath, command, { encoding: 'utf8', env: { ...process.env, ...variables } });
 }
 

@@ -3,14 +3,14 @@ import { mkdirSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer, type FlotillaServer, notNow, postgres } from 'flotilla/server';
 import next from 'next';
-import { openDatabase } from './lib/database';
-import { roleOf } from './lib/members';
-import { Sessions } from './lib/sessions';
+import { openDatabase } from './lib/database.ts';
+import { roleOf } from './lib/members.ts';
+import { Sessions } from './lib/sessions.ts';
 
 const dev = process.argv.includes('--dev');
 // `developmentMode` reads this variable when the machine's module is loaded, and Next.js sets it only later.
 Object.assign(process.env, { NODE_ENV: dev ? 'development' : 'production' });
-const { mirror } = await import('./lib/mirror');
+const { mirror } = await import('./lib/mirror.ts');
 
 const port = Number(process.env.PORT ?? 3000);
 const { origin } = new URL(process.env.URL ?? `http://localhost:${port}`);

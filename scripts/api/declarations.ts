@@ -109,11 +109,11 @@ const listed = (help: string, title: string): string[] => {
 /**
  * Returns the `--help` output of each command, by name.
  * @param columns the terminal width
- * @param compiled a folder with the compiled commands, which start three times as fast as with tsx
+ * @param compiled a folder with the compiled commands, which start three times as fast as their sources
  */
 export async function commandHelp(columns = 100, compiled?: string): Promise<ReadonlyMap<string, string>> {
   const start = (script: string): string[] =>
-    compiled === undefined ? ['--import', 'tsx', script] : [join(compiled, script.replace('.ts', '.js'))];
+    compiled === undefined ? [script] : [join(compiled, script.replace('.ts', '.js'))];
   const read = async (script: string, name: string): Promise<(readonly [string, string])[]> => {
     const [program = '', ...commands] = name.split(' ');
     const { stdout } = await run(process.execPath, [...start(script), ...commands, '--help'], {

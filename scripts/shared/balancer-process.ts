@@ -16,7 +16,7 @@ export class BalancerProcess {
 
   static async open(targets: readonly number[]): Promise<BalancerProcess> {
     const program = new URL('./balancer-main.ts', import.meta.url);
-    const child = fork(program, targets.map(String), { execArgv: ['--import', 'tsx'] });
+    const child = fork(program, targets.map(String), { execArgv: [] });
     const [port] = (await once(child, 'message')) as [number];
     return new BalancerProcess(child, port);
   }

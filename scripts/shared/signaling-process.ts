@@ -34,7 +34,7 @@ export class SignalingProcess {
     const metrics = /metrics are at (\S+)\n/;
     // On one core, a measurement does not depend on the number of cores.
     const isPinned = spawnSync('taskset', ['-c', '0', 'true']).status === 0;
-    const command = [...(isPinned ? ['taskset', '-c', '0'] : []), process.execPath, '--import', 'tsx', ...script];
+    const command = [...(isPinned ? ['taskset', '-c', '0'] : []), process.execPath, ...script];
     const [program = '', ...rest] = command;
     const child = spawn(program, rest, { stdio: ['ignore', 'pipe', 'pipe'] });
     let output = '';

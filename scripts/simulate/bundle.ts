@@ -1,7 +1,7 @@
 /**
- * Bundles the worker of either simulation into one plain script. Under tsx, the name-preserving wrapper around each
- * function costs a sixth of the speed, and each worker would load a hundred files. In a single file, `import()` also
- * resolves without reading from the disk, which would take real time and change the order of events.
+ * Bundles the worker of either simulation into one plain script, so that each worker need not load a hundred files.
+ * In a single file, `import()` also resolves without reading from the disk, which would take real time and change the
+ * order of events.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

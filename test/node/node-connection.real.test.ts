@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 
 test('a process survives links that close while sending, garbage collection and a throwing callback, and then exits', async () => {
-  const script = ['--expose-gc', '--import', 'tsx', 'test/node/closing-links.ts', '60'];
+  const script = ['--expose-gc', 'test/node/closing-links.ts', '60'];
   const { stdout } = await promisify(execFile)(process.execPath, script, { timeout: 60_000 });
   expect(stdout).toBe('60 links closed; thrown in a callback');
 }, 70_000);

@@ -37,7 +37,7 @@ async function failureOf(body: string): Promise<string> {
       ${body}
     });`;
   const options = { encoding: 'utf8', env: { ...process.env, TMPDIR: folder }, timeout: slow.timeout } as const;
-  const run = spawnSync(process.execPath, ['--import', 'tsx', '--input-type=module', '--eval', program], options);
+  const run = spawnSync(process.execPath, ['--input-type=module', '--eval', program], options);
   expect([run.status, run.stdout], run.stderr).toEqual([1, '']);
   await expect.poll(() => processesWith(folder)).toEqual([]);
   expect(readdirSync(folder).filter((name) => name.startsWith('flotilla-'))).toEqual([]);
@@ -103,7 +103,7 @@ test('an error in a page fails the benchmark', slow, async () => {
 });
 
 test('the command names a missing program, with a status of its own', () => {
-  const args = ['--import', 'tsx', 'bench/run.ts', 'peers'];
+  const args = ['bench/run.ts', 'peers'];
   const { status, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8', env: { ...process.env, PATH: '' } });
   expect(stderr).toContain('peers cannot run on this machine. It needs Go');
   expect(status).toBe(3);

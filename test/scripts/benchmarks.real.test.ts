@@ -6,7 +6,7 @@ import { execFile, execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import type { Figure } from '../../scripts/shared/figures.ts';
 
-const command = ['--expose-gc', '--import', 'tsx', 'bench/run.ts'];
+const command = ['--expose-gc', 'bench/run.ts'];
 const benchmarks = execFileSync(process.execPath, [...command, '--list'], { encoding: 'utf8' })
   .trim()
   .split('\n');

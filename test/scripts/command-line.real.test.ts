@@ -22,7 +22,7 @@ test.each([
 });
 
 const run = (script: string, ...args: string[]) =>
-  spawnSync(process.execPath, ['--import', 'tsx', `scripts/${script}.ts`, ...args], { encoding: 'utf8' });
+  spawnSync(process.execPath, [`scripts/${script}.ts`, ...args], { encoding: 'utf8' });
 
 test('a command prints its options with --help', () => {
   const helped = run('rules', '--help');

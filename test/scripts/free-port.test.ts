@@ -6,7 +6,7 @@ test('freePort returns no ephemeral port, and no port twice, even in another pro
   const ports = await Promise.all(Array.from({ length: 120 }, freePort));
   const script = `import { freePort } from './scripts/shared/free-port.ts';
     console.log(JSON.stringify(await Promise.all(Array.from({ length: 120 }, freePort))));`;
-  const output = execFileSync(process.execPath, ['--import', 'tsx', '--input-type', 'module', '--eval', script]);
+  const output = execFileSync(process.execPath, ['--input-type', 'module', '--eval', script]);
   ports.push(...(JSON.parse(String(output)) as number[]));
   expect(new Set(ports).size).toBe(240);
   expect(Math.max(...ports)).toBeLessThan(32_768);

@@ -10,6 +10,7 @@ import { temporaryFolder } from './hosting/fixture.ts';
 import { usePostgres } from './stores/postgres/fixture.ts';
 
 const cluster = usePostgres();
+const sourcePaths = new URL('../../scripts/shared/source-paths.ts', import.meta.url).href;
 const polling = { interval: 200, timeout: 60_000 };
 const slow = { timeout: 180_000 };
 
@@ -22,9 +23,9 @@ function run(source: string, env: NodeJS.ProcessEnv = {}): ChildProcess {
   const cwd = temporaryFolder();
   symlinkSync(resolve('node_modules'), join(cwd, 'node_modules'));
   writeFileSync(join(cwd, 'example.mts'), source);
-  const child = spawn(process.execPath, ['--import', 'tsx', 'example.mts'], {
+  const child = spawn(process.execPath, ['--import', sourcePaths, 'example.mts'], {
     cwd,
-    env: { ...process.env, ...env, TSX_TSCONFIG_PATH: resolve('tsconfig.json') },
+    env: { ...process.env, ...env },
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });
   const exited = once(child, 'exit');

@@ -139,7 +139,7 @@ test.each([
   );
   const before = readdirSync(root);
   const flags = ['--configLoader', 'native', '--api.host', '127.0.0.1', '--api.port', String(await freePort())];
-  await promisify(execFile)(process.execPath, ['--import', 'tsx', 'node_modules/vitest/vitest.mjs', 'run', ...flags], {
+  await promisify(execFile)(process.execPath, ['node_modules/vitest/vitest.mjs', 'run', ...flags], {
     env: { ...process.env, TMPDIR: temporary },
   });
   expect(readdirSync(root).filter((name) => !before.includes(name))).toEqual(folders);

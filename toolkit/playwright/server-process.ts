@@ -14,10 +14,10 @@ import { beforeDeadline, waitUntil } from './deadline.ts';
 import { hasProcessGroups, signalTree } from './process-tree.ts';
 import type { ServeOptions, ServerCommand } from './server-options.ts';
 
-/** The arguments with which Node runs the `flotilla` command. Its sources, unlike the package, need a loader. */
-const flotilla = import.meta.url.endsWith('.ts')
-  ? ['--import', 'tsx', fileURLToPath(new URL('../bin/cli.ts', import.meta.url))]
-  : [fileURLToPath(new URL('../../src/node/cli.js', import.meta.url))];
+/** The script of the `flotilla` command, which the package has at another path than the sources. */
+const flotilla = fileURLToPath(
+  new URL(import.meta.url.endsWith('.ts') ? '../bin/cli.ts' : '../../src/node/cli.js', import.meta.url),
+);
 
 const maxLogLines = 1000;
 const pollMs = 50;
@@ -102,7 +102,7 @@ export class ServerProcess {
     if (!hasStore && data === undefined) this.#temporaryData ??= await mkdtemp(join(tmpdir(), 'flotilla-server-'));
     const directory = data ?? this.#temporaryData;
     return [
-      ...[process.execPath, ...flotilla, 'serve', '--json', '--port', String(this.port)],
+      ...[process.execPath, flotilla, 'serve', '--json', '--port', String(this.port)],
       ...(directory === null ? [] : ['--data', directory]),
       ...(files === undefined ? [] : ['--files', files]),
       ...args,

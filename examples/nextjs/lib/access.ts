@@ -1,9 +1,9 @@
 /** The checks at the start of each page and server action. */
 import { headers } from 'next/headers';
 import { notFound, redirect } from 'next/navigation';
-import { getBackend } from './backend';
-import { roleOf } from './members';
-import type { User } from './sessions';
+import { getBackend } from './backend.ts';
+import { roleOf } from './members.ts';
+import type { User } from './sessions.ts';
 
 /** Returns the signed-in user, or redirects to the sign-in page, which continues to `board`. */
 export async function requireUser(board?: string): Promise<User> {

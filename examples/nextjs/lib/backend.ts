@@ -3,8 +3,8 @@
  * objects would create a second set. Only types are imported here.
  */
 import type { FlotillaServer } from 'flotilla/server';
-import type { Database } from './database';
-import type { Sessions } from './sessions';
+import type { Database } from './database.ts';
+import type { Sessions } from './sessions.ts';
 
 interface Backend {
   readonly flotilla: FlotillaServer;

@@ -1,5 +1,5 @@
 /** Who may use a board. Pages, server actions and `authorize` all apply this rule. */
-import type { Sql } from './database';
+import type { Sql } from './database.ts';
 
 /** Returns a user's role, or null if there is no such board or the user was removed. A newcomer is an `editor`. */
 export async function roleOf(sql: Sql, board: string, user: string): Promise<string | null> {

@@ -1,7 +1,7 @@
 /** Writes each command of a board to the table `commands`, exactly once. */
 import type { CursorStep, FlotillaServer } from 'flotilla/server';
-import type { Database } from './database';
-import { poker } from './poker';
+import type { Database } from './database.ts';
+import { poker } from './poker.ts';
 
 /** Runs while a board is in use. If it throws or the process dies, it starts again from the stored cursor. */
 export async function mirror(flotilla: FlotillaServer, database: Database, board: string, signal: AbortSignal) {

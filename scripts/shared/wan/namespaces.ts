@@ -41,7 +41,7 @@ export interface StartedProgram {
 }
 
 /** Returns the command that runs a TypeScript file of this repository. */
-export const typeScriptCommand = (file: string): string[] => [process.execPath, '--import', 'tsx', at(file)];
+export const typeScriptCommand = (file: string): string[] => [process.execPath, at(file)];
 
 export class Namespaces {
   /** A temporary directory. Its unique name is also the prefix of the namespaces. */

@@ -45,7 +45,7 @@ class Process {
   readonly opened: Promise<Extract<ProcessReport, { kind: 'opened' }>>;
 
   constructor(directory: string, address: string, said: (said: ProcessReport) => void) {
-    const args = ['--import', 'tsx', script, directory, address];
+    const args = [script, directory, address];
     const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] });
     this.#child = child;
     this.#said = said;

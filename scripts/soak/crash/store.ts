@@ -60,7 +60,7 @@ class StoreVictim {
 
   /** Kills the process with SIGKILL. */
   async kill(): Promise<void> {
-    const args = ['--import', 'tsx', victim, this.#directory, String(this.#seed), String(this.#written)];
+    const args = [victim, this.#directory, String(this.#seed), String(this.#written)];
     const child: ChildProcess = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
     let acknowledged = this.#written;
     let text = '';

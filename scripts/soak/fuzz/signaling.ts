@@ -77,14 +77,7 @@ async function measureQuiet(pairs: HonestPairs): Promise<number[]> {
 
 /** Resolves when the hostile clients have finished. */
 function attackWith(url: string, seed: number): Promise<AttackTotals> {
-  const args = [
-    '--import',
-    'tsx',
-    'scripts/soak/fuzz/signaling-attackers.ts',
-    url,
-    String(seed),
-    String(attackSeconds),
-  ];
+  const args = ['scripts/soak/fuzz/signaling-attackers.ts', url, String(seed), String(attackSeconds)];
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   let output = '';
   child.stdout.on('data', (data: Buffer) => (output += data.toString()));

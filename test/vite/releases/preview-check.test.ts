@@ -78,7 +78,7 @@ test.skipIf(process.platform === 'win32')("a build finds Wrangler's arguments th
     'build.mjs': `console.log((await import(${module})).callingWranglerArguments().join());`,
     'wrangler-dist/cli.js': "require('child_process').execSync(process.env.BUILD, { stdio: 'inherit' });",
   });
-  const env = { ...process.env, BUILD: `node --import tsx "${project.at('build.mjs')}" && true` };
+  const env = { ...process.env, BUILD: `node "${project.at('build.mjs')}" && true` };
   const args = [project.at('wrangler-dist/cli.js'), 'preview', '--name=a'];
   expect(execFileSync(process.execPath, args, { env, encoding: 'utf8' })).toBe('preview,--name=a\n');
 });
