@@ -6,7 +6,6 @@ import { type ReactElement, useState } from 'react';
  * Saves a text. After an `error`, the text stays in its field.
  * @param was the text that the user saw when they started typing
  */
-// oxlint-disable-next-line typescript/no-invalid-void-type -- a function that cannot fail need not return anything
 export type SaveText = (text: string, was: string) => Submitted<unknown> | void;
 
 interface EditableTextProps {
