@@ -32,8 +32,7 @@ const areOpen = (sockets: readonly PageSocket[]): boolean[] => sockets.map((sock
 
 /** Opens the link, but holds these files back until the returned function is called. */
 async function openWithout(page: Page, link: string, files: string): Promise<() => void> {
-  let release = (): void => undefined;
-  const released = new Promise<void>((resolve) => (release = resolve));
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
   await page.route(files, (route) => released.then(() => route.continue()));
   await page.goto(link, { waitUntil: 'commit' });
   return release;

@@ -27,7 +27,7 @@ test('shows its text, its code and the place of the cluster before the library h
 }) => {
   const page = await browserContext.newPage();
   await page.setViewportSize({ width: 1280, height: 720 });
-  const { promise: released, resolve: release } = withResolvers();
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
   await page.route('**/*.js', (route) => released.then(() => route.continue()));
   await page.goto(demo, { waitUntil: 'commit' });
   await expect(page.getByRole('heading', { level: 1 })).toContainText('Try to lose a boat');
@@ -79,12 +79,6 @@ test('wraps its command only between arguments', async ({ browserContext, demo }
   }
   await page.close();
 });
-
-function withResolvers(): { readonly promise: Promise<void>; readonly resolve: () => void } {
-  let resolve = (): void => undefined;
-  const promise = new Promise<void>((given) => (resolve = given));
-  return { promise, resolve };
-}
 
 // `live.spec.ts` performs the same story under `npm start`, over WebRTC.
 test('without a signaling server, the story shows what the members really do @smoke', async ({ openTab, demo }) => {

@@ -24,13 +24,12 @@ const accept = (kind: LinkKind): Promise<string[]> =>
 const tabEnds: string[] = [];
 let tabFrames = 0;
 
-let grantLocks = (): void => undefined;
+const { promise: granted, resolve: grantLocks } = Promise.withResolvers<void>();
 
 /** Delays this tab's requests for Web Locks until `grantLocks` is called. */
 function delayLocks(): void {
   const { locks } = navigator;
   const request = locks.request.bind(locks);
-  const granted = new Promise<void>((resolve) => (grantLocks = resolve));
   const delayed = (...call: Parameters<typeof request>) => granted.then(() => request(...call));
   Object.assign(locks, { request: delayed });
 }
@@ -77,8 +76,7 @@ async function useUnusedChannel(): Promise<LinkEnd> {
     own.push(connection.createDataChannel('own', { negotiated: true, id: 102 }));
     return connection;
   });
-  let ended: (end: LinkEnd) => void = () => undefined;
-  const end = new Promise<LinkEnd>((resolve) => (ended = resolve));
+  const { promise: end, resolve: ended } = Promise.withResolvers<LinkEnd>();
   await networkPair([chatty, simplePeer])(silent, { ...silent, closed: ended });
   await Promise.all(own.map(untilOpen));
   for (const channel of own) channel.send('nothing goes here');
@@ -154,7 +152,7 @@ export interface LinksPage {
 const linksPage: LinksPage = {
   watchTab,
   delayLocks,
-  grantLocks: () => grantLocks(),
+  grantLocks,
   tabEnds,
   get tabFrames() {
     return tabFrames;

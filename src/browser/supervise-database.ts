@@ -13,8 +13,8 @@ export function superviseDatabase(custom: Database, requests: BrowserRequests): 
 
   /** Starts to watch a request, and returns the function that ends that. */
   const begin = (): (() => void) => {
-    let settle = (): void => undefined;
-    void requests.track('storage', new Promise<void>((resolve) => (settle = resolve)));
+    const { promise: settled, resolve: settle } = Promise.withResolvers<void>();
+    void requests.track('storage', settled);
     pending.add(settle);
     return () => {
       pending.delete(settle);

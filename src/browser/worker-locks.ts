@@ -41,8 +41,7 @@ export class WorkerLocks implements StoreLocks {
   }
 
   async waitFor(group: GroupId, signal: AbortSignal): Promise<StoreLock | null> {
-    let unmark = (): void => undefined;
-    const waited = new Promise<void>((resolve) => (unmark = resolve));
+    const { promise: waited, resolve: unmark } = Promise.withResolvers<void>();
     this.#locks.request(workerMark, { mode: 'shared' }, () => waited).catch(() => undefined);
     return this.#yielding(group, await this.#stores.waitFor(group, signal).finally(unmark));
   }

@@ -48,9 +48,9 @@ export class AlwaysOn {
   readonly #report: (event: AlwaysOnEvent) => void;
   readonly #groups = new Set<LogOnlyGroup>();
   readonly #clock: ScopedClock;
+  readonly #end = Promise.withResolvers<void>();
   /** Resolves when the last group has stopped permanently, or when `close` has completed. */
-  readonly ended: Promise<void>;
-  #end: () => void = () => undefined;
+  readonly ended: Promise<void> = this.#end.promise;
   /** The pending operations that open groups. `close` waits for them. */
   readonly #opening = new Set<Promise<void>>();
   #closing: Promise<void> | null = null;
@@ -62,7 +62,6 @@ export class AlwaysOn {
     this.#host = host;
     this.#clock = scoped(host.internals().groups.platform.clock);
     this.#report = report;
-    this.ended = new Promise((resolve) => (this.#end = resolve));
   }
 
   /**
@@ -159,7 +158,7 @@ export class AlwaysOn {
   }
 
   #endIfUnused(): void {
-    if (this.#groups.size === 0 && this.#opening.size === 0) this.#end();
+    if (this.#groups.size === 0 && this.#opening.size === 0) this.#end.resolve();
   }
 
   #add(group: LogOnlyGroup): void {
@@ -218,7 +217,7 @@ export class AlwaysOn {
     };
     await Promise.all([handOverAll(), Promise.allSettled(this.#opening).then(handOverAll)]);
     this.#host.close();
-    this.#end();
+    this.#end.resolve();
   }
 }
 

@@ -9,7 +9,7 @@ export class TransitionQueue {
   readonly #queue = new SerialQueue();
   readonly #failed: (reason: RaftError) => void;
   /** Null unless the page is in the back-forward cache. */
-  #suspension: { readonly ended: Promise<void>; readonly end: () => void } | null = null;
+  #suspension: PromiseWithResolvers<void> | null = null;
 
   /** @param failed receives the error of a transition */
   constructor(failed: (reason: RaftError) => void) {
@@ -21,20 +21,18 @@ export class TransitionQueue {
   }
 
   suspend(): void {
-    let end = (): void => undefined;
-    const ended = new Promise<void>((resolve) => (end = resolve));
-    this.#suspension = { ended, end };
+    this.#suspension = Promise.withResolvers();
   }
 
   resume(): void {
-    this.#suspension?.end();
+    this.#suspension?.resolve();
     this.#suspension = null;
   }
 
   /** Queues a transition. */
   run(step: () => Promise<void> | void): void {
     const afterResume = async (): Promise<void> => {
-      await this.#suspension?.ended;
+      await this.#suspension?.promise;
       await step();
     };
     this.#queue.run(afterResume).catch((cause: unknown) => {

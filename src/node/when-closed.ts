@@ -13,13 +13,12 @@ const hosts = new WeakMap<GroupPlatform, Host>();
 
 /** Registers an open host. Returns the function to call, with the remaining work, when the host closes. @internal */
 export function trackRelease(host: Host): (work: Promise<unknown>) => void {
-  let closed: (work: Promise<unknown>) => void;
-  const released = new Promise((resolve) => (closed = resolve));
+  const { promise: released, resolve: closed } = Promise.withResolvers();
   // Only a program that waits receives the error.
   released.catch(() => undefined);
   releases.set(host, released);
   hosts.set(host.internals().groups.platform, host);
-  return (work) => closed(work);
+  return closed;
 }
 
 /** Waits for the release of a shared host whose last use has just ended. @internal */

@@ -66,8 +66,7 @@ export class CallWatch {
   }
 
   #follow(proposal: ProposalHandle, settled: Promise<unknown>): void {
-    let setStored: Call['setStored'] = () => undefined;
-    const stored = new Promise<boolean>((resolve) => (setStored = resolve));
+    const { promise: stored, resolve: setStored } = Promise.withResolvers<boolean>();
     const call: Call = { proposal, stored, setStored, isTaking: false };
     const end: Call['setStored'] = (isStored) => {
       this.#calls.delete(settled);

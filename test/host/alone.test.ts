@@ -9,8 +9,7 @@ import { hostId, list, signalingUrl, Tabs } from './tabs.ts';
 
 /** Creates host dependencies whose network chunk loads only when the test calls `load`. */
 function lateLinks(tabs: Tabs, links: HostId) {
-  let load = (): void => undefined;
-  const loaded = new Promise<void>((resolve) => (load = resolve));
+  const { promise: loaded, resolve: load } = Promise.withResolvers<void>();
   const clock = {
     random: () => 0,
     after: (milliseconds: number, callback: () => void) => {

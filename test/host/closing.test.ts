@@ -41,8 +41,7 @@ describe('opening a group', () => {
     const fail = (): Promise<never> => Promise.reject(mistake);
     await expect(openUnlessAborted(undefined, fail, 'unknown')).rejects.toBe(mistake);
     const controller = new AbortController();
-    let reject: (error: Error) => void = () => undefined;
-    const later = new Promise<never>((_, onError) => (reject = onError));
+    const { promise: later, reject } = Promise.withResolvers<never>();
     const opening = openUnlessAborted(controller.signal, () => later, 'unknown');
     controller.abort();
     await expect(opening).rejects.toMatchObject({ code: 'ABORTED' });

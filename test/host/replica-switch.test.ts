@@ -60,10 +60,10 @@ test("a closed tab's outbox is not delivered through an abandoned store, but aft
   for (const host of hosts.toReversed()) host.close();
   await tabs.pass(100);
 
-  let proceed = (): void => undefined;
+  const { promise: released, resolve: proceed } = Promise.withResolvers<void>();
   const abandon = ({ replicas }: FeatureContext): void => {
     // Delay the replacement, so that the abandoned store's replica still owns the links when the group has opened.
-    replicas.transitions.run(() => new Promise((resolve) => (proceed = resolve)));
+    replicas.transitions.run(() => released);
     replicas.abandonStore(replicas.networked);
   };
   const group = await tabs.outcome(browser.open(2, { features: featuresWith(abandon) }).join(list, invite, options));

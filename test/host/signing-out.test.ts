@@ -110,8 +110,7 @@ test('a sign-out deletes a group only after its last write', async () => {
   const host = tabs.open(0);
   const { id } = await tabs.opened(host.create(list, signalingUrl));
   const database = tabs.databases[0] ?? expect.unreachable();
-  let finishWrite = (): void => undefined;
-  const written = new Promise<void>((resolve) => (finishWrite = resolve));
+  const { promise: written, resolve: finishWrite } = Promise.withResolvers<void>();
   Object.assign(database, { flush: () => written });
   const stopped = stopGroups(host, only(id));
   await tabs.pass(1000);

@@ -15,8 +15,8 @@ class BlockingDatabase extends MemoryDatabase {
   #unblocked: Promise<void> = Promise.resolve();
 
   block(problem: string | null = null): () => void {
-    let unblock = (): void => undefined;
-    this.#unblocked = new Promise((resolve) => (unblock = resolve));
+    const { promise, resolve: unblock } = Promise.withResolvers<void>();
+    this.#unblocked = promise;
     this.problem = problem;
     return () => {
       this.problem = null;

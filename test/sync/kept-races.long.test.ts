@@ -37,8 +37,7 @@ async function erase(): Promise<void> {
 
 describe('the status', () => {
   test('is not "saved" before the list has been read', async () => {
-    let finishRead = (): void => undefined;
-    const read = new Promise<void>((resolve) => (finishRead = resolve));
+    const { promise: read, resolve: finishRead } = Promise.withResolvers<void>();
     vi.spyOn(world.database.kept, 'read').mockReturnValue(read.then(() => ({ rows: [], taken: [] })));
     const loading = await world.reload(tab);
     await world.time.pass(1000);

@@ -305,8 +305,8 @@ export class MemberPage {
   /** Makes calls wait while `page` is frozen. Returns a function that releases them. */
   markFrozen(page: Page): () => void {
     this.#isFrozen = true;
-    let awake = (): void => undefined;
-    this.#ready = new Promise<void>((resolve) => (awake = resolve));
+    const { promise, resolve: awake } = Promise.withResolvers<void>();
+    this.#ready = promise;
     return () => {
       if (this.isPage(page)) this.#isFrozen = false;
       awake();

@@ -26,8 +26,8 @@ export class LogVerifier {
   readonly #failure: Promise<never>;
 
   constructor(signer: HostSigner, group: GroupId) {
-    let fail: (error: Error) => void = () => undefined;
-    this.#failure = new Promise((_, reject) => (fail = reject));
+    const { promise, reject: fail } = Promise.withResolvers<never>();
+    this.#failure = promise;
     this.#keys = new WebCryptoKeys(signer, { pause: () => Promise.resolve(), failed: fail });
     this.#group = group;
   }

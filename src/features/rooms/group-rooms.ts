@@ -73,9 +73,8 @@ export class GroupRooms implements GroupFeature {
   /** Called when another member reports a room list that includes all our changes. */
   #confirmed: () => void = () => undefined;
   #cancelRetry: () => void = () => undefined;
-  #resolveClosed: () => void = () => undefined;
   /** Ends the waits of `#publish`, whose timers no longer fire once the host has closed. */
-  readonly #closed = new Promise<void>((resolve) => (this.#resolveClosed = resolve));
+  readonly #closed = Promise.withResolvers<void>();
 
   constructor(context: FeatureContext, invites: RoomInviteSource | null) {
     this.#context = context;
@@ -88,7 +87,7 @@ export class GroupRooms implements GroupFeature {
   }
 
   close(): void {
-    this.#resolveClosed();
+    this.#closed.resolve();
   }
 
   onAttached(): void {
@@ -176,7 +175,7 @@ export class GroupRooms implements GroupFeature {
     const wasSent = await this.#change(rooms);
     if (!wasSent) return;
     const confirmed = new Promise<void>((resolve) => (this.#confirmed = resolve));
-    await Promise.race([confirmed, this.#closed, pause(this.#context.platform.clock, confirmMs)]);
+    await Promise.race([confirmed, this.#closed.promise, pause(this.#context.platform.clock, confirmMs)]);
   }
 
   /** Applies, persists and broadcasts changed rooms. Returns whether they were sent to at least one member. */

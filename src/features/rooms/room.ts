@@ -106,9 +106,8 @@ export class Room {
    */
   async enter(): Promise<AnyGroup> {
     const { signal } = this.#init;
-    const outcome = new Promise<AnyGroup>((resolve, reject) => {
-      this.#entering = { resolve, reject };
-    });
+    const { promise: outcome, resolve, reject } = Promise.withResolvers<AnyGroup>();
+    this.#entering = { resolve, reject };
     const onAbort = (): void => {
       // The outcome is unknown, because a member may already be stored. The next call reuses it.
       if (signal !== undefined) this.end(aborted(signal, 'unknown'));

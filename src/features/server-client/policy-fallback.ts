@@ -25,8 +25,7 @@ export async function unlessBlocked(request: BlockableRequest, post: () => Promi
   if (typeof SecurityPolicyViolationEvent === 'undefined') return post();
   const { url, clock, signal } = request;
   const listening = new AbortController();
-  let report = (_isBlocked: boolean): void => undefined;
-  const blocked = new Promise<boolean>((resolve) => (report = resolve));
+  const { promise: blocked, resolve: report } = Promise.withResolvers<boolean>();
   const violated = ({ disposition, blockedURI }: SecurityPolicyViolationEvent): void => {
     if (disposition === 'enforce' && `${blockedURI}/`.startsWith(`${url.origin}/`)) report(true);
   };

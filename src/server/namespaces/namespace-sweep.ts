@@ -52,8 +52,7 @@ export class NamespaceSweep {
   #pausedCatalog: readonly CatalogEntry[] = [];
   #sweeping: Promise<void> | null = null;
   #isStopped = false;
-  #onCounted: () => void = () => undefined;
-  readonly #counted = new Promise<void>((resolve) => (this.#onCounted = resolve));
+  readonly #counted = Promise.withResolvers<void>();
 
   /** Starts the first sweep. */
   constructor(init: NamespaceSweepInit) {
@@ -77,7 +76,7 @@ export class NamespaceSweep {
    * Returns the number of groups that await a restore, by namespace. Leaves out a permanent root, which counts its own.
    */
   async awaited(): Promise<ReadonlyMap<string, number>> {
-    await this.#counted;
+    await this.#counted.promise;
     return new Map([...this.#awaited, ...this.#unreserved]);
   }
 
@@ -92,7 +91,7 @@ export class NamespaceSweep {
       .catch((error: unknown) => messageOf(error))
       .then((problem) => {
         this.#sweeping = null;
-        this.#onCounted();
+        this.#counted.resolve();
         this.#logProblem(
           'maintenance',
           problem && `not every namespace is backed up and checked for expiry: ${problem}`,
@@ -139,7 +138,7 @@ export class NamespaceSweep {
         if (lost > 0) this.#unreserved.set(name, lost);
       });
     }
-    this.#onCounted();
+    this.#counted.resolve();
     for (const name of this.#unreserved.keys()) due.add(name);
     const withoutBackup = new Map<string, number | null>();
     await each(catalog.keys(), async (name) => {

@@ -46,8 +46,7 @@ export class ConnectionPacer {
   /** Wraps `connect`, which must create its connection at once, so that each call waits for its turn. */
   paced(connect: Connect, clock: PacerClock): Connect {
     return (initiator, configuration, listener) => {
-      let resolveTurn: (connect: Connect) => void;
-      const whenDue = new Promise<Connect>((resolve) => (resolveTurn = resolve));
+      const { promise: whenDue, resolve: resolveTurn } = Promise.withResolvers<Connect>();
       const turn: Turn = { initiator, listener, clock, start: () => resolveTurn(connect) };
       const connection = deferredConnect(() => whenDue)(initiator, configuration, {
         ...listener,

@@ -40,8 +40,7 @@ test.each([false, undefined, 'no', {}])('the answer %o is a refusal, and stays o
 });
 
 test('an answer to an obsolete question is ignored', async () => {
-  let confirm = (_: boolean): void => undefined;
-  const answer = new Promise<boolean>((resolve) => (confirm = resolve));
+  const { promise: answer, resolve: confirm } = Promise.withResolvers<boolean>();
   const questions = new LinkQuestions(() => answer);
   await questions.ask(recover, () => Promise.resolve());
   confirm(true);

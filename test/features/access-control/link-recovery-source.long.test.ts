@@ -9,8 +9,8 @@ const lastIndexAt = ({ group }: Device): number => group.status().member.lastInd
 /** Opens the link beside Di, and confirms the first question after `meanwhile`. */
 async function confirmAfter({ club, di, phone, link }: Scene, meanwhile: () => Promise<void>): Promise<void> {
   await di.open();
-  let confirm = (_: boolean): void => undefined;
-  phone.answer = () => phone.questions.length > 1 || new Promise((resolve) => (confirm = resolve));
+  const { promise: confirmed, resolve: confirm } = Promise.withResolvers<boolean>();
+  phone.answer = () => phone.questions.length > 1 || confirmed;
   const opening = phone.start(link);
   await club.until(() => phone.questions.length > 0, 'the question', 20);
   await meanwhile();

@@ -84,8 +84,8 @@ describe('P48 the recovery', () => {
         await removeDi(scene)();
         if (hasSnapshot) await ben.group.barrier().then(() => ben.group.snapshot());
       });
-      let confirm = (_: boolean): void => undefined;
-      phone.answer = ({ source }) => source?.name !== 'Di' || new Promise((resolve) => (confirm = resolve));
+      const { promise: confirmed, resolve: confirm } = Promise.withResolvers<boolean>();
+      phone.answer = ({ source }) => source?.name !== 'Di' || confirmed;
       const opening = phone.start(link);
       await club.until(() => phone.questions.length > 0, 'the question', 20);
       expect(phone.questions[0]?.paragraphs.join(' ')).toMatch(

@@ -24,8 +24,8 @@ describe('a visit', () => {
   test('recovers nothing if its page closes before she confirms', async () => {
     const { club, ann, di, phone, link } = await openClub();
     await club.leave(di, ann);
-    let confirm = (_: boolean): void => undefined;
-    phone.answer = () => new Promise((resolve) => (confirm = resolve));
+    const { promise: confirmed, resolve: confirm } = Promise.withResolvers<boolean>();
+    phone.answer = () => confirmed;
     const failure = phone.start(link).catch((error: unknown) => error);
     await club.until(() => phone.questions.length > 0, 'the question', 20);
     phone.close();

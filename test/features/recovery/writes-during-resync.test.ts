@@ -23,8 +23,7 @@ async function withSlowReplacement() {
   await tabs.outcome(first.propose('old'));
   first.close();
 
-  let proceed = (): void => undefined;
-  const delay = new Promise<void>((resolve) => (proceed = resolve));
+  const { promise: delay, resolve: proceed } = Promise.withResolvers<void>();
   const replace = vi.spyOn(CloneDetection.prototype, 'replaceStaleStore');
   replace.mockImplementationOnce(async function (this: CloneDetection, member) {
     await delay;

@@ -81,9 +81,9 @@ async function splitBrain(stage: Stage, site: Site): Promise<boolean> {
   const other = dice.pick(server.machines.filter((machine) => machine !== owner && machine.run?.isHealthy === true));
   if (owner?.run?.isHealthy !== true || other === undefined) return false;
   const { run } = owner;
-  let startReading = (): void => undefined;
+  const { promise: reading, resolve: startReading } = Promise.withResolvers<void>();
   // A handle that is open already can read without any write, behind which the read would wait.
-  void readInBackend(stage, site, run, new Promise((resolve) => (startReading = resolve)));
+  void readInBackend(stage, site, run, reading);
   await scheduler.sleep(1500);
   const durationMs = dice.between(6000, 9000);
   cutOff(stage, owner, run, durationMs);

@@ -8,8 +8,7 @@ class InstantStream {
 
   constructor(transform: (input: Uint8Array) => Uint8Array) {
     const input: Uint8Array[] = [];
-    let end = (): void => undefined;
-    const ended = new Promise<void>((resolve) => (end = resolve));
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>();
     let isRead = false;
     const write = (chunk: Uint8Array = new Uint8Array(0)): Promise<void> => Promise.resolve(void input.push(chunk));
     const close = (): Promise<void> => Promise.resolve(void setTimeout(end, 1));

@@ -113,8 +113,7 @@ test('hosts with valid admission tokens connect; a denied host gets the reason a
 test('no connection to a new host is started until its admission check has succeeded', async () => {
   const signaling = await createSignalingServer({ port: 0 });
   closing.push(signaling);
-  let open = (): void => undefined;
-  const isOpen = new Promise<void>((resolve) => (open = resolve));
+  const { promise: isOpen, resolve: open } = Promise.withResolvers<void>();
   const admissionRequested = vi.fn();
   const ann = await join(signaling.url, 'Ann', async () => {
     admissionRequested();

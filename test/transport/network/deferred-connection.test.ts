@@ -23,7 +23,7 @@ function begin() {
       destroy: () => told.push('destroy'),
     };
   };
-  const { promise, resolve, reject } = withResolvers<Connect>();
+  const { promise, resolve, reject } = Promise.withResolvers<Connect>();
   const connection = deferredConnect(() => promise)(
     true,
     {},
@@ -45,16 +45,6 @@ function begin() {
     return turn();
   };
   return { connection, told, ends, loaded, missing };
-}
-
-function withResolvers<Value>() {
-  let resolve!: (value: Value) => void;
-  let reject!: (error: unknown) => void;
-  const promise = new Promise<Value>((onValue, onError) => {
-    resolve = onValue;
-    reject = onError;
-  });
-  return { promise, resolve, reject };
 }
 
 test('a deferred connection buffers signals until its code is loaded, then delivers them in order', async () => {

@@ -14,7 +14,7 @@ export function instantLocks(ready: Promise<void> = Promise.resolve()): LockMana
 
 /** Returns locks that do not respond until `resume` is called. */
 export function pausedLocks(): { readonly locks: LockManager; readonly resume: () => void } {
-  let resume = (): void => undefined;
-  const locks = instantLocks(new Promise((resolve) => (resume = resolve)));
+  const { promise: resumed, resolve: resume } = Promise.withResolvers<void>();
+  const locks = instantLocks(resumed);
   return { locks, resume };
 }

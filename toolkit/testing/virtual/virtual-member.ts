@@ -325,10 +325,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
         clock.clampTimers(Number.POSITIVE_INFINITY);
       },
     });
-    let crash = (_: RaftError): void => undefined;
-    const crashed = new Promise<never>((_, reject) => {
-      crash = reject;
-    });
+    const { promise: crashed, reject: crash } = Promise.withResolvers<never>();
     crashed.catch(() => undefined);
     try {
       // A secondary tab waits for the primary tab, an account for the server, and a link for a peer, which takes time.

@@ -207,8 +207,7 @@ export class HostedGroups {
     let before = this.#slots.get(id);
     for (; before !== undefined && 'done' in before.state; before = this.#slots.get(id)) await before.state.done;
     if (this.#context.isClosing) throw new RaftError('CLOSED', 'this server is shutting down');
-    let unlock = (): void => undefined;
-    const done = new Promise<void>((resolve) => (unlock = resolve));
+    const { promise: done, resolve: unlock } = Promise.withResolvers<void>();
     const slot = new GroupSlot(this.#context, id, before?.entry);
     slot.state = { kind: 'locked', done };
     this.#slots.set(id, slot);

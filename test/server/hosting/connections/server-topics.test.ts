@@ -88,8 +88,8 @@ test('a waiting page may create a group once the room is released', async () => 
 });
 
 test('a page that leaves while the server looks up the group of a topic is not added to the topic', async () => {
-  let answer: (group: null) => void = () => undefined;
-  const { topics, visit } = start({ groupIn: () => new Promise((resolve) => (answer = resolve)) });
+  const { promise: answered, resolve: answer } = Promise.withResolvers<null>();
+  const { topics, visit } = start({ groupIn: () => answered });
   const { peer, received } = await visit();
   topics.leave(peer, topic);
   answer(null);
