@@ -1,37 +1,27 @@
-/** When 1.0.0-rc.2 adds roles to a group, its old link admits owners. Today's owner is told, and can end it. */
+/** 1.0.0-rc.2 has added roles to a group, so its old link admits owners. Today's owner is told, and can end it. */
 import { expect, test } from 'vitest';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
+import { defineMachine } from '../../src/index.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
-import { signalingUrl, Tabs } from '../host/tabs.ts';
+import { Tabs } from '../host/tabs.ts';
 import { TrackedView } from '../sync/tracked-view.ts';
-import { previous } from './archives.ts';
+import { filesOf } from './archives.ts';
+import { openKeyValues } from './key-value-stores.ts';
 import { builds, openHost } from './virtual-hosts.ts';
 
 const apply = (state: number, by: number) => ({ state: state + by, result: null });
 
-function machinesOf({ defineMachine }: (typeof builds)['today']) {
-  const open = defineMachine({ name: 'counter', initial: 0, apply });
-  const withRoles = defineMachine({ name: 'counter', initial: 0, apply, version: 2, may: 'editor', previous: open });
-  return { open, withRoles };
-}
+const open = defineMachine({ name: 'counter', initial: 0, apply });
+const withRoles = defineMachine({ name: 'counter', initial: 0, apply, version: 2, may: 'editor', previous: open });
 
 test('an owner ends the old link with one button, and gets one for editors', async () => {
   const tabs = new Tabs();
-  for (const number of [0, 1, 2]) tabs.databases[number] = new MemoryDatabase(await makeIdentity());
-  const old = machinesOf(builds[previous]);
-  const creator = openHost(tabs, 0, builds[previous]);
-  const created = await tabs.outcome(creator.create(old.open, signalingUrl));
-  const oldLink = created.invite;
-  await tabs.outcome(created.propose(1));
-  creator.close();
-  const upgrader = openHost(tabs, 0, builds[previous]);
-  const upgraded = await tabs.outcome(upgrader.join(old.withRoles, oldLink));
-  await tabs.outcome(upgraded.upgrade());
-  await tabs.until(() => upgraded.me !== null, 'access control to begin');
-  upgrader.close();
+  tabs.databases[0] = await openKeyValues('fbf8df9a', 'owner-link.br', '0');
+  for (const number of [1, 2]) tabs.databases[number] = new MemoryDatabase(await makeIdentity());
+  const oldLink = new TextDecoder().decode(filesOf('fbf8df9a', 'owner-link.br').invite);
 
   const join = (number: number, link: string) =>
-    tabs.outcome(openHost(tabs, number, builds.today).join(machinesOf(builds.today).withRoles, link));
+    tabs.outcome(openHost(tabs, number, builds.today).join(withRoles, link));
   const owner = await join(0, oldLink);
   const view = new TrackedView(tabs, owner, { people: true });
   await view.shows('Anyone who opens the old link to this list becomes an owner');
