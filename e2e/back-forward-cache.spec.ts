@@ -87,7 +87,7 @@ withLibrary('a page that was in the back-forward cache during a sign-out stops',
   expect(await b.page.evaluate(() => flotilla.listGroups())).toEqual([]);
 });
 
-for (const release of ['library', 'released-03f91977']) {
+for (const release of ['library', 'released-fbf8df9a']) {
   for (const storage of ['indexeddb', 'memory']) {
     withLibrary(
       `a cached page of ${release} in ${storage} is not its user after forgetUser @long`,

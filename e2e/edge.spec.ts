@@ -87,7 +87,7 @@ test('the edge example serves pages of today and of both releases, and survives 
     await kill();
     kill = start(folder);
     await expect.poll(() => addressOf('board').catch(String), { timeout: 60_000 }).toBe(server);
-    expect(await propose(await enter('ben', 'released-fbf8df9a', { invite }), 'released')).toBe(3);
+    expect(await propose(await enter('ben', 'released-b11e9923', { invite }), 'released')).toBe(3);
   } finally {
     await kill();
     rmSync(folder, { recursive: true, force: true });

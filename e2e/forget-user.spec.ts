@@ -1,4 +1,4 @@
-/** Which user the real tabs of one browser are after `signOut`, some of which run 1.0.0-rc.1. */
+/** Which user the real tabs of one browser are after `signOut`, some of which run 1.0.0-rc.2. */
 import { openBrowser } from '../scripts/shared/chromium.ts';
 import { Firefox } from './firefox.ts';
 import { test as base, expect } from './fixtures.ts';
@@ -14,7 +14,7 @@ interface Tab {
   close(): Promise<void>;
 }
 
-type Visit = (page: 'library' | 'released-03f91977') => Promise<Tab>;
+type Visit = (page: 'library') => Promise<Tab>;
 
 /** Creates a group, and returns the browser's host id. */
 const create = (tab: Tab, more: object = {}): Promise<string> =>
@@ -93,29 +93,9 @@ for (const engine of ['Chromium', 'Firefox'] as const) {
     expect([keys[0], new Set(keys).size]).toEqual([host, 3]);
     expect(await second.evaluate(() => group.propose('next'))).toBe(2);
   });
-
-  for (const member of ['browser', 'tab']) {
-    test(`forgetUser refuses until 1.0.0-rc.1 has closed its ${member}'s groups, in ${engine}${tier}`, async ({
-      visit,
-    }) => {
-      const old = await visit('released-03f91977');
-      const current = await visit('library');
-      const hosts = [await create(old, { member }), await create(current)];
-      expect(await forget(current)).toBe('STORAGE_IN_USE not-done');
-      expect([await stopped(old), await stopped(current)]).toEqual(['running', 'running']);
-
-      await old.evaluate(() => group.close());
-      expect(await forget(current)).toBe('done');
-      expect(hosts).not.toContain(await create(old, { member }));
-      await old.evaluate(() => group.close());
-      const reopen = async (given?: string): Promise<unknown> =>
-        (await flotilla.openGroup({ ...options, member: given as 'tab' })).propose('next');
-      expect(await old.evaluate(reopen, member)).toBe(2);
-    });
-  }
 }
 
-for (const release of ['library', 'released-03f91977']) {
+for (const release of ['library', 'released-fbf8df9a']) {
   base(
     `a page of ${release} that Firefox has cached is not its user after forgetUser @long`,
     async ({ harness, profile }) => {

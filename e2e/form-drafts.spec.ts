@@ -85,7 +85,7 @@ test('a released tab neither sends nor deletes a form that is being corrected', 
   await field(page, 'note').fill('Half typed');
   await page.evaluate(() => notes.propose('Too late').catch(() => null));
   const old = await page.context().newPage();
-  await open(old, `${harness}released-fbf8df9a`);
+  await open(old, `${harness}released-b11e9923`);
   await expect(button(old, 'Try again')).toBeVisible();
   await button(page, 'Edit').click();
   await button(page, 'Replace').click();
@@ -95,7 +95,7 @@ test('a released tab neither sends nor deletes a form that is being corrected', 
   await field(page, 'note').fill('Corrected');
 
   await page.goto('about:blank');
-  await open(old, `${harness}released-fbf8df9a`);
+  await open(old, `${harness}released-b11e9923`);
   await old.evaluate(() => notes.propose('From the release'));
   await expect(old.locator('#status')).toContainText('Corrected');
   await old.close();

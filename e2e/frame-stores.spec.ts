@@ -53,7 +53,7 @@ test('a closed frame keeps its store from other tabs, also after a reload @long'
   expect(await openFrame(page, 'a')).toBe(a);
 });
 
-for (const release of ['released-fbf8df9a', 'library']) {
+for (const release of ['released-b11e9923', 'library']) {
   test(`a frame whose name changes on each load keeps its member: ${release} @long`, async ({ openTab, harness }) => {
     const page = await openTab(pageAt(harness, release));
     const member = await openFrame(page, 'first');

@@ -44,8 +44,8 @@ const countStates = (page: Page): Promise<number> =>
 
 for (const [what, name, history] of [
   ['without the option', 'library', false],
-  ['of the previous release', 'released-fbf8df9a', false],
-  ['of the previous release with the option', 'released-fbf8df9a', true],
+  ['of the previous release', 'released-b11e9923', false],
+  ['of the previous release with the option', 'released-b11e9923', true],
 ] as const) {
   test(`K22 two tabs keep one history beside a primary tab ${what} @long`, async ({ browserContext, harness }) => {
     async function openTab(pageName: string, hasHistory: boolean): Promise<Page> {

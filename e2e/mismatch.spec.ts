@@ -1,4 +1,4 @@
-/** Pages and servers of today's code refuse those of 1.0.0-rc.1 (N9, N10). No command is lost once all are updated. */
+/** Pages and servers of today's code refuse those of 1.0.0-rc.2 (N9, N10). No command is lost once all are updated. */
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -42,12 +42,12 @@ async function expectAgreement(wanted: string, ...pages: Page[]): Promise<void> 
   }
 }
 
-/** Two voters of rc.1. Ben then reloads into today's code, and Ann continues alone. */
+/** Two voters of rc.2. Ben then reloads into today's code, and Ann continues alone. */
 async function halfUpdated(browsers: readonly [BrowserContext, BrowserContext], load: ReturnType<typeof loaderOf>) {
-  const ann = await load(browsers[0], 'rc.1');
+  const ann = await load(browsers[0], 'rc.2');
   await untilSaved(ann);
   const visit = { invite: await ann.evaluate(() => texts.invite) };
-  const ben = await load(browsers[1], 'rc.1', visit);
+  const ben = await load(browsers[1], 'rc.2', visit);
   await untilSaved(ben);
   await add(ben, 'both');
   await expect.poll(() => ben.evaluate(() => texts.voters())).toBe(2);
@@ -88,7 +88,7 @@ test('no recovery is offered while the old voter is online, whose command it wou
 
   await ann.goto('about:blank');
   await expect(ben.getByRole('button', { name: /^Continue without/ })).toBeVisible();
-  await load(ann, 'rc.1', visit);
+  await load(ann, 'rc.2', visit);
   await expect(ben.getByRole('status')).toContainText(mustReload);
   await expect(ben.getByRole('button')).toHaveCount(0);
 
@@ -108,13 +108,13 @@ test('a server that is updated first tells its operator, and newcomers say why t
 }) => {
   const port = await freePort();
   const data = ['--data', join(profile, 'data')];
-  const released = unpackModules('03f91977');
+  const released = unpackModules('fbf8df9a');
   let served = await serveWith([join(released, 'node/cli.js')], port, ...data);
   try {
     const load = loaderOf(harness, { server: served.address });
     await using one = await browser.newContext();
     await using other = await browser.newContext();
-    const ann = await load(one, 'rc.1');
+    const ann = await load(one, 'rc.2');
     await untilSaved(ann);
     await expect.poll(() => ann.evaluate(() => texts.isHosted())).toBe(true);
     const visit = { invite: await ann.evaluate(() => texts.invite) };
@@ -145,7 +145,7 @@ test('a new tab takes the store from an old one, whose queued command arrives wh
   signaling,
 }) => {
   const load = loaderOf(harness, { signaling: signaling.url });
-  const old = await load(browserContext, 'rc.1');
+  const old = await load(browserContext, 'rc.2');
   await untilSaved(old);
   await add(old, 'old');
   const tab = await load(browserContext, 'today', { invite: await old.evaluate(() => texts.invite) });
@@ -160,8 +160,8 @@ test('a new tab takes the store from an old one, whose queued command arrives wh
 });
 
 for (const [first, second] of [
-  ['rc.1', 'today'],
-  ['today', 'rc.1'],
+  ['rc.2', 'today'],
+  ['today', 'rc.2'],
 ] as const) {
   test(`a page of ${second} creates no second group in a room of ${first}`, async ({ browser, harness, signaling }) => {
     const load = loaderOf(harness, { signaling: signaling.url });

@@ -1,6 +1,6 @@
 /** Tests groups that mix tabs of the previous release with tabs of the current build, as during a deployment. */
 import type { GroupId } from '../src/index.ts';
-import { decompress, previous } from '../test/released/archives.ts';
+import { decompress, previous, refused } from '../test/released/archives.ts';
 import { restoreDatabases } from '../test/released/recorded-databases.ts';
 import type { Enter } from '../toolkit/playwright/index.ts';
 import { expect, test } from './fixtures.ts';
@@ -12,7 +12,7 @@ declare const options: Options;
 declare const refusal: Refusal;
 
 /** Which build a page gets when it is loaded. */
-type Build = typeof previous | 'today';
+type Build = typeof refused | typeof previous | 'today';
 
 const withBuild = (url: string, build: Build): string =>
   build === 'today' ? url : url.replace('library.html', `released-${build}.html`);
@@ -24,28 +24,21 @@ const pairs = [
   ['today', previous, ' @long'],
 ] as const;
 
-test('C34 C35 a group is sealed once every voter has reloaded, and a page that goes back halts and loses nothing', async ({
+test('C34 C35 a stored group is sealed, and a page that goes back to 1.0.0-rc.2 halts and loses nothing', async ({
   cluster,
   lists,
 }) => {
-  let build: Build = previous;
-  const { url, ...listOptions } = lists();
-  const group = await cluster({ members: 2, ...listOptions, url: () => withBuild(url, build) });
-  const [a, b] = group.members;
-  const regionOfA = () => a.evaluate(({ region }) => region);
+  let build: Build = refused;
+  const { url, ...listOptions } = lists({ hasServer: false });
+  const group = await cluster({ members: 1, ...listOptions, url: () => withBuild(url, build) });
+  const [a] = group.members;
   await a.propose('word 1');
   build = 'today';
   await a.reload();
   await a.propose('word 2');
-  await b.propose('word 3');
-  expect(await regionOfA()).toBeNull();
-
-  await b.reload();
-  await b.propose('word 4');
-  await expect.poll(regionOfA).not.toBeNull();
-  await group.untilConverged();
-  await b.page.goto(withBuild(b.page.url(), previous));
-  const outcome = await b.page.evaluate(() =>
+  await expect.poll(() => a.evaluate(({ region }) => region)).not.toBeNull();
+  await a.page.goto(withBuild(a.page.url(), refused));
+  const outcome = await a.page.evaluate(() =>
     flotilla
       .openGroup(options)
       .then((opened) => opened.propose('refused'))
@@ -53,9 +46,9 @@ test('C34 C35 a group is sealed once every voter has reloaded, and a page that g
   );
   expect(outcome).toBe('UPGRADE_REQUIRED not-done');
 
-  await b.reload();
-  await b.propose('word 5');
-  for (const member of [a, b]) await expect.poll(() => member.state()).toEqual(words(5));
+  await a.reload();
+  await a.propose('word 3');
+  expect(await a.state()).toEqual(words(3));
 });
 
 for (const [first, second, long] of pairs) {
@@ -64,7 +57,7 @@ for (const [first, second, long] of pairs) {
     lists,
   }) => {
     let build: Build = first;
-    const { url, ...listOptions } = lists({ isShared: true });
+    const { url, ...listOptions } = lists();
     const pageOf = (): string => withBuild(url, build);
     const group = await cluster({ members: 1, ...listOptions, url: pageOf });
     const [a] = group.members;
@@ -91,7 +84,7 @@ for (const [first, second, long] of pairs) {
     lists,
   }) => {
     let build: Build = first;
-    const { url, ...listOptions } = lists({ hasServer: false, isShared: true });
+    const { url, ...listOptions } = lists({ hasServer: false });
     const pageOf = (): string => withBuild(url, build);
     const group = await cluster({ members: 1, isolation: 'none', ...listOptions, url: pageOf });
     const [a] = group.members;
@@ -138,7 +131,7 @@ for (const [first, second, long] of pairs) {
     lists,
   }) => {
     let build: Build = first;
-    const { url } = lists({ isShared: true });
+    const { url } = lists();
     const pageOf = (): string => withBuild(url, build);
     const group = await cluster({ members: 1, machine: signedLines, url: pageOf, enter: enterWithRoles });
     const [owner] = group.members;
@@ -181,7 +174,7 @@ for (const [first, second] of pairs) {
   }) => {
     let build: Build = first;
     // Under `minVoters`, a voter that only closes keeps its vote.
-    const { url, ...listOptions } = lists({ autopilot: { minVoters: 3, stableMs: 100 }, isShared: true });
+    const { url, ...listOptions } = lists({ autopilot: { minVoters: 3, stableMs: 100 } });
     const group = await cluster({ members: 1, ...listOptions, url: () => withBuild(url, build) });
     const [leader] = group.members;
     build = second;
@@ -218,7 +211,7 @@ for (const [first, second] of pairs) {
   }) => {
     let build: Build = first;
     let name = 'kitchen';
-    const { url, ...listOptions } = lists({ autopilot: { minVoters: 3, stableMs: 100 }, isShared: true });
+    const { url, ...listOptions } = lists({ autopilot: { minVoters: 3, stableMs: 100 } });
     const enter = enterRoom(() => name);
     const group = await cluster({ members: 1, ...listOptions, url: () => withBuild(url, build), enter });
     const [leaver] = group.members;

@@ -6,7 +6,6 @@ import type { BrowserContext, Page } from 'playwright/test';
 import type { Group } from '../src/group/group.ts';
 import { defineMachine } from '../src/machine/define/reducer.ts';
 import { createServer, notNow } from '../src/server/index.ts';
-import { unsealed } from '../test/released/unsealed.ts';
 import { expect, test } from './fixtures.ts';
 import type { Flotilla, Refusal } from './pages/offer.ts';
 
@@ -46,7 +45,7 @@ async function startApplication(context: BrowserContext, site: string, directory
   server.attach(http);
   await once(http.listen(0, '127.0.0.1'), 'listening');
   const rules = notesBy(defineMachine);
-  const backend = await server.open({ name: 'board', machine: build === 'library' ? rules : unsealed(rules) });
+  const backend = await server.open({ name: 'board', machine: rules });
   // Cookies ignore ports.
   const host = `${new URL(site).hostname}:${(http.address() as AddressInfo).port}`;
   const address = server.address('board').replace(/\/\/[^/]+/, `//${host}`);
@@ -97,7 +96,7 @@ async function expectRefused(page: Page, outcome = 'open'): Promise<void> {
   await expect.poll(() => page.evaluate(describe)).toMatch(/NOT_ALLOWED|`authorize`/);
 }
 
-for (const build of ['library', 'released-fbf8df9a']) {
+for (const build of ['library', 'released-b11e9923']) {
   test(`G1 the next user never acts as the previous one in ${build} @long`, async ({
     context,
     page,

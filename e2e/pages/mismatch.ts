@@ -1,8 +1,8 @@
-/** A list with a sync status, on today's code or on 1.0.0-rc.1. The query has a `Visit` as JSON. */
+/** A list with a sync status, on today's code or on 1.0.0-rc.2. The query has a `Visit` as JSON. */
 import '../../src/sync/sync-status.css';
 
 export interface Visit {
-  readonly build: 'today' | 'rc.1';
+  readonly build: 'today' | 'rc.2';
   readonly address: { readonly signaling: string } | { readonly server: string };
   /** Without an invite and a room, the page creates a group. */
   readonly invite?: string;
@@ -21,7 +21,7 @@ export interface TextsPage {
 }
 
 async function start({ build, address, invite, room }: Visit): Promise<void> {
-  const library = await (build === 'today' ? import('../../src/index.ts') : import('virtual:released/03f91977'));
+  const library = await (build === 'today' ? import('../../src/index.ts') : import('virtual:released/fbf8df9a'));
   const machine = library.defineMachine({
     name: 'texts',
     initial: [] as string[],

@@ -7,7 +7,6 @@ import { isQuorum, quorumShortfall } from '../core/quorum.ts';
 import { isPair } from '../core/two-voters.ts';
 import type { NodeId } from '../core/types.ts';
 import { isLogOnly } from '../machine/log/log-command.ts';
-import type { SealObstacle } from '../member/commands/seal-requests.ts';
 import { isDailyLimit, isRefusal } from './cause-sentences.ts';
 import type { Cause, Connectivity } from './cause.ts';
 import type { GroupFacts } from './group-facts.ts';
@@ -81,12 +80,6 @@ export type CauseReplica = SomeReplica<
   | 'configuration'
 >;
 
-function sealCause(obstacle: SealObstacle): Cause {
-  if (obstacle.kind === 'needs-owner') return { kind: 'seal-waiting', reason: 'needs-owner' };
-  const reason = obstacle.isServer ? 'server-outdated' : 'leader-outdated';
-  return { kind: 'seal-waiting', reason, member: obstacle.member };
-}
-
 /** Returns why the group time stands still; undefined if it advances. */
 export function clockCause({ member: { timePausedAt } }: SomeReplica<'timePausedAt'>): Cause | undefined {
   return timePausedAt === null ? undefined : { kind: 'clock-behind', until: timePausedAt };
@@ -124,8 +117,7 @@ export function groupCause(
       return connection?.kind === 'peers-unreachable' ? connection : { kind: 'connecting', to: 'peers' };
     if (connectivity.needsServerLink) return connection ?? mismatch ?? { kind: 'not-admitted' };
     if (disks.available < disks.required) return mismatch ?? { kind: 'too-few-copies', ...disks };
-    const unsealed = seal.obstacle ?? (connectivity.awaitsUpgrade ? seal.outdated : null);
-    if (unsealed !== null) return sealCause(unsealed);
+    if (seal.needsOwner) return { kind: 'seal-waiting', reason: 'needs-owner' };
     if (due.obstacle !== null) return { kind: 'due-waiting', reason: due.obstacle };
     return due.hasLongBacklog ? { kind: 'due-backlog' } : clockCause(replica);
   }

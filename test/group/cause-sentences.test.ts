@@ -94,11 +94,7 @@ const table: { readonly [Of in Kind]: readonly Row<Of>[] } = {
   ],
   electing: [[{}, 'nothing']],
   'too-few-copies': [[{ required: 2, available: 1 }, 'nothing', 'another device']],
-  'seal-waiting': [
-    [{ reason: 'needs-owner' }, 'nothing', 'an owner'],
-    [{ reason: 'leader-outdated', member: 'a' as NodeId }, 'nothing', 'to reload'],
-    [{ reason: 'server-outdated', member: 'a' as NodeId }, 'server', 'to be updated'],
-  ],
+  'seal-waiting': [[{ reason: 'needs-owner' }, 'nothing', 'an owner']],
   'due-waiting': [[{ reason: 'needs-owner' }, 'nothing', 'an owner']],
   'due-backlog': [[{}, 'nothing']],
   'clock-behind': [[{ until: 1 }, 'server']],

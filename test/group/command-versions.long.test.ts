@@ -231,8 +231,8 @@ describe('with access control', () => {
   });
 });
 
-describe('with old proposers that a host of 1.0.0-rc.2 relays', () => {
-  /** Strips `checkedAt` from the proposals of `c`, because earlier releases do not send it. */
+describe('with proposals that lack the optional field `checkedAt`', () => {
+  /** Strips `checkedAt` from the proposals of `c`. */
   const withoutCheckedAt = (message: MemberMessage): boolean =>
     message.kind === 'Propose' && message.from === 'c' && !Reflect.deleteProperty(message, 'checkedAt');
 

@@ -1,4 +1,4 @@
-/** When members seal a group, alone and beside hosts of 1.0.0-rc.2. */
+/** When members seal a group, alone and beside hosts of the previous release. */
 import { describe, expect, test } from 'vitest';
 import type { Group } from '../../src/group/group.ts';
 import type { Host } from '../../src/host/host.ts';
@@ -8,7 +8,8 @@ import { defineByteMachine } from '../../src/machine/define/define-byte-machine.
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { statelessMachine } from '../../src/machine/define/stateless-machine.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
-import { previous } from '../released/archives.ts';
+import { previous, refused } from '../released/archives.ts';
+import { unsealed } from '../released/unsealed.ts';
 import { builds, openHost } from '../released/virtual-hosts.ts';
 import { signalingUrl, Tabs } from './tabs.ts';
 
@@ -16,7 +17,9 @@ type Build = (typeof builds)['today'];
 type Draws = Group<readonly number[], string, number>;
 type Machine = MachineDefinition<readonly number[], string, number>;
 
-const { today, [previous]: released } = builds;
+const { today, [previous]: released, [refused]: sealless } = builds;
+/** 1.0.0-rc.2 as a member meets it if a host of 1.0.0-rc.3 relays between them. A direct link is refused. */
+const relayed: Build = { ...sealless, wireMinor: released.wireMinor };
 const manual = { autopilot: false } as const;
 
 /** Its result is 1 if the command has run sealed, and otherwise 0. The command `draw` also stores a random number. */
@@ -70,13 +73,6 @@ class Site extends Tabs {
 
   leave(number: number): void {
     this.#hosts[number]?.close();
-  }
-
-  /** Adds a log-only member that announces the wire version of `build`. */
-  async serve(number: number, { wireMinor }: Build, leader?: Draws): Promise<Draws> {
-    const server = await this.load(number, { ...today, wireMinor }, statelessMachine as unknown as Machine);
-    if (leader !== undefined) await this.handOver(leader, server);
-    return server;
   }
 
   async promote(leader: Draws, ...others: Draws[]): Promise<void> {
@@ -139,13 +135,13 @@ describe('C35 a new group', () => {
     const withRoles = (build: Build): Machine =>
       drawsOf(build, { version: 2, previous: drawsOf(build), may: 'editor' });
     expect((await site.load(1, today, withRoles(today))).state).toEqual(group.state);
-    expect(haltOf(await site.load(2, released, withRoles(released)))).toBe('UPGRADE_REQUIRED');
+    expect(haltOf(await site.load(2, relayed, withRoles(relayed)))).toBe('UPGRADE_REQUIRED');
   });
 
   test('halts a tab of 1.0.0-rc.2, from the log and from a snapshot', async () => {
     const site = new Site();
     const group = await site.load(0, today);
-    const early = await site.load(1, released);
+    const early = await site.load(1, relayed);
     await site.outcome(group.propose('draw'));
     await site.pass(1000);
     expect([haltOf(early), early.state]).toEqual(['UPGRADE_REQUIRED', []]);
@@ -153,40 +149,29 @@ describe('C35 a new group', () => {
     const updated = await site.load(1, today);
     expect(updated.state).toEqual(group.state);
     await site.outcome(updated.snapshot());
-    const rolledBack = await site.load(1, released);
+    const rolledBack = await site.load(1, sealless);
     expect([haltOf(rolledBack), rolledBack.state]).toEqual(['UPGRADE_REQUIRED', []]);
     expect((await site.load(1, today)).state).toEqual(group.state);
   });
 
-  test('waits for a server of 1.0.0-rc.2, names it, and continues once it is updated', async () => {
+  test.each([
+    ['page', (site: Site) => site.load(1, released)],
+    ['server', (site: Site) => site.load(1, released, statelessMachine as unknown as Machine)],
+  ])('is sealed while a %s of the previous release leads it', async (_, load) => {
     const site = new Site();
     const group = await site.load(0, today);
-    const server = await site.serve(1, released, group);
-    await expect(site.outcome(group.propose('x', { timeoutMs: 5000 }))).rejects.toMatchObject({ outcome: 'not-done' });
-    expect(group.status().cause).toEqual({ kind: 'seal-waiting', reason: 'server-outdated', member: server.memberId });
-    expect(group.status().problem).toContain('the server to be updated');
-    const proposed = group.propose('x', { timeoutMs: Infinity });
-    await site.serve(1, today);
-    expect([await site.outcome(proposed), group.state, group.status().cause]).toEqual([1, [0], undefined]);
+    await site.handOver(group, await load(site));
+    expect(await site.outcome(group.propose('draw'))).toBe(1);
+    expect((await site.load(2, released)).state).toEqual(group.state);
   });
 
-  test('refuses a server of 1.0.0-rc.2 once it is sealed', async () => {
+  test('is sealed by a page of the previous release while this one leads it', async () => {
     const site = new Site();
     const group = await site.load(0, today);
-    await site.outcome(group.propose('x'));
-    const host = openHost(site, 1, { ...today, wireMinor: released.wireMinor });
-    await site.opened(host.join(statelessMachine, group.invite));
-    await site.pass(2000);
-    expect(group.members.list).toHaveLength(1);
-    expect(group.status().problem).toContain('the server must be updated');
-  });
-
-  test('is not sealed while a page of 1.0.0-rc.2 with the same rules leads it', async () => {
-    const site = new Site();
-    const old = await site.load(0, released);
-    const group = await site.load(1, today);
-    expect(await site.outcome(group.propose('x'))).toBe(0);
-    expect([old.state, haltOf(old), group.region]).toEqual([[0], undefined, null]);
+    const old = await site.load(1, released);
+    expect(await site.outcome(old.propose('draw'))).toBe(1);
+    await site.outcome(group.barrier());
+    expect([group.state, group.region]).toEqual([old.state, old.region]);
   });
 
   test('of a byte machine is never sealed', async () => {
@@ -208,9 +193,9 @@ describe('C35 a new group', () => {
 });
 
 describe('C35 a stored group', () => {
-  /** Returns three voters of 1.0.0-rc.2 with one command. The first leads. */
+  /** Returns three voters of an unsealed group with one command. The first leads. */
   async function stored(site: Site, more: object = {}): Promise<readonly [Draws, Draws, Draws]> {
-    const load = (number: number): Promise<Draws> => site.load(number, released, drawsOf(released, more));
+    const load = (number: number): Promise<Draws> => site.load(number, relayed, drawsOf(relayed, more));
     const groups = [await load(0), await load(1), await load(2)] as const;
     await site.promote(...groups);
     await site.outcome(groups[0].propose('x'));
@@ -222,33 +207,43 @@ describe('C35 a stored group', () => {
     await site.pass(1000);
   }
 
-  test('is sealed only once every voter and every connected member runs this release', async () => {
+  test('is sealed without a command, while a voter is away, which continues once it is updated', async () => {
     const site = new Site();
     await stored(site);
-    const learner = await site.load(3, released);
+    for (const number of [0, 1, 2]) site.leave(number);
     const first = await site.load(0, today);
     await site.load(1, today);
-    await lead(site, first);
-    const writesSealed = async (): Promise<number> => site.pass(3000).then(() => site.outcome(first.propose('x')));
-    expect(await writesSealed()).toBe(0);
-    site.leave(2);
-    site.leave(3);
-    expect(await writesSealed()).toBe(0);
-    const returned = await site.load(3, released);
-    await site.load(2, today);
-    expect([await writesSealed(), haltOf(learner), haltOf(returned)]).toEqual([0, undefined, undefined]);
-    site.leave(3);
+    await site.until(() => sealingOf(first) === 'sealed', 'the seal');
+    expect(await site.outcome(first.propose('draw'))).toBe(1);
+    const late = await site.load(2, relayed);
+    await site.until(() => haltOf(late) === 'UPGRADE_REQUIRED', 'the halt');
+    expect(late.state).toEqual([0]);
+    const updated = await site.load(2, released);
+    await site.outcome(updated.barrier());
+    expect(updated.state).toEqual(first.state);
+  });
+
+  test('is sealed once the voter returns for whom a leader of the previous release has waited', async () => {
+    const site = new Site();
+    await stored(site);
+    for (const number of [0, 1, 2]) site.leave(number);
+    // Only today's member asks, and the third voter is away.
+    const leader = await site.load(0, released, unsealed(drawsOf(released)));
+    await site.load(1, released, unsealed(drawsOf(released)));
+    await site.until(() => leader.status().quorum.reached, 'an election');
+    await lead(site, leader);
+    const asking = await site.load(1, today);
+    expect(await site.outcome(asking.propose('x'))).toBe(0);
+    await site.load(2, released, unsealed(drawsOf(released)));
     await site.pass(3000);
-    expect([sealingOf(first), await writesSealed()]).toEqual(['sealed', 1]);
-    const late = await site.load(3, released);
-    expect([haltOf(late), late.state.length]).toEqual(['UPGRADE_REQUIRED', 4]);
+    expect(sealingOf(asking)).toBe('sealed');
   });
 
   test('with roles waits for an owner, and nothing else waits for that', async () => {
     const site = new Site();
     const roles = { may: 'editor' };
-    const owner = await site.load(0, released, drawsOf(released, roles));
-    const editor = await site.load(1, released, drawsOf(released, roles));
+    const owner = await site.load(0, relayed, drawsOf(relayed, roles));
+    const editor = await site.load(1, relayed, drawsOf(relayed, roles));
     await site.outcome(owner.propose('x'));
     await site.handOver(owner, editor);
     await site.outcome(owner.members.demote(owner.memberId));
@@ -265,7 +260,7 @@ describe('C35 a stored group', () => {
   ])('%s is sealed by its next upgrade, at which a tab of 1.0.0-rc.2 with the new rules halts', async (_, more) => {
     const site = new Site();
     await stored(site, more);
-    const old = await site.load(2, released, second(released, more));
+    const old = await site.load(2, relayed, second(relayed, more));
     const first = await site.load(0, today, second(today, more));
     await site.load(1, today, second(today, more));
     await lead(site, first);
@@ -278,8 +273,13 @@ describe('C35 a stored group', () => {
 
   test('is not fenced by an upgrade that comes too early', async () => {
     const site = new Site();
-    const [, old] = await stored(site);
-    const first = await site.load(0, today, second(today));
+    await stored(site);
+    for (const number of [0, 1, 2]) site.leave(number);
+    const old = await site.load(1, released, unsealed(drawsOf(released)));
+    await site.load(2, released, unsealed(drawsOf(released)));
+    await site.until(() => old.status().quorum.reached, 'an election');
+    // Code that lacks the running version asks for no seal before its upgrade.
+    const first = await site.load(0, today, drawsOf(today, { version: 2 }));
     await lead(site, first);
     const { member } = first.control.replica();
     const outcome = new Promise((resolve) => void member.proposeUpgrade(resolve));
@@ -287,30 +287,24 @@ describe('C35 a stored group', () => {
     expect([await site.outcome(old.propose('x')), sealingOf(first)]).toEqual([0, 'open']);
   });
 
-  test('replaces a leader of 1.0.0-rc.2 for an upgrade', async () => {
+  test('accepts commands under a leader that lets no fence take effect, and rarely asks it again', async () => {
     const site = new Site();
-    const [old] = await stored(site);
-    const first = await site.load(1, today, second(today));
-    await site.load(2, today, second(today));
-    await site.outcome(first.upgrade());
-    expect([await site.outcome(first.propose('x')), haltOf(old), old.state]).toEqual([1, 'UPGRADE_REQUIRED', [0]]);
-  });
-
-  test('holds an upgrade that no other voter can lead, names the leader, and accepts other commands', async () => {
-    const site = new Site();
-    await site.outcome((await site.load(0, released)).propose('x'));
-    const old = await site.load(0, released, second(released));
-    const first = await site.load(1, today, second(today));
-    await expect(site.outcome(first.upgrade({ timeoutMs: 5000 }))).rejects.toMatchObject({
+    await site.outcome((await site.load(0, relayed)).propose('x'));
+    const old = await site.load(0, relayed, second(relayed));
+    const group = await site.load(1, today, second(today));
+    const before = old.status().member.lastIndex;
+    for (let i = 0; i < 20; i++) {
+      expect(await site.outcome(group.propose('x'))).toBe(0);
+      await site.pass(1000);
+    }
+    expect(old.status().member.lastIndex - before).toBeLessThanOrEqual(22);
+    await expect(site.outcome(group.upgrade({ timeoutMs: 5000 }))).rejects.toMatchObject({
       code: 'UPGRADE_TOO_EARLY',
-      message: expect.stringContaining('1.0.0-rc.2') as unknown,
+      message: expect.stringContaining('an older release of Flotilla') as unknown,
     });
-    const upgraded = first.upgrade({ timeoutMs: Infinity });
-    expect(await site.outcome(first.propose('x'))).toBe(0);
-    expect(first.status().cause).toEqual({ kind: 'seal-waiting', reason: 'leader-outdated', member: old.memberId });
-    expect(first.versions.pendingUpgrade?.voters).toMatchObject([{ id: old.memberId, isConnected: true }]);
+    const upgraded = group.upgrade({ timeoutMs: Infinity });
     await site.load(0, today, second(today));
     await site.outcome(upgraded);
-    expect([await site.outcome(first.propose('x')), first.status().cause]).toEqual([1, undefined]);
+    expect(await site.outcome(group.propose('x'))).toBe(1);
   });
 });

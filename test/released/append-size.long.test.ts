@@ -3,11 +3,10 @@ import { expect, test } from 'vitest';
 import { signalingUrl, Tabs } from '../host/tabs.ts';
 import { previous } from './archives.ts';
 import { notesBy } from './server-groups.ts';
-import { unsealed } from './unsealed.ts';
 import { builds, openHost } from './virtual-hosts.ts';
 
 const { today, [previous]: released } = builds;
-const notes = unsealed(notesBy(today.defineMachine));
+const notes = notesBy(today.defineMachine);
 const oldNotes = notesBy(released.defineMachine);
 const largest = { maxAppendBytes: 1024 * 1024 };
 
@@ -18,6 +17,8 @@ test('each leader sends appends of its own size, which all members accept', asyn
   const large = await tabs.opened(openHost(tabs, 2, today).join(notes, small.invite, largest));
   const groups = [small, old, large];
   await tabs.until(() => small.members.list.filter(({ kind }) => kind === 'voter').length === 3, 'three voters', 50);
+  // The entries of the seal precede the first command, and are not counted.
+  await tabs.outcome(small.propose('first'));
   const appends: number[] = [];
   for (const leader of groups) {
     await tabs.outcome(leader.members.transferLeadership(leader.memberId));
@@ -29,7 +30,7 @@ test('each leader sends appends of its own size, which all members accept', asyn
   }
   // One further append, without entries, announces the commit.
   expect(appends).toEqual([12 + 1, 4 + 1, 1 + 1]);
-  expect(groups.map(({ state }) => state.length)).toEqual([36, 36, 36]);
+  expect(groups.map(({ state }) => state.length)).toEqual([37, 37, 37]);
 });
 
 test('the largest append of tiny commands stays within the number of fields that the previous release decodes', async () => {
@@ -40,7 +41,7 @@ test('the largest append of tiny commands stays within the number of fields that
   };
   const tabs = new Tabs();
   const leader = await tabs.opened(
-    openHost(tabs, 0, today).create(unsealed(today.defineMachine(counter)), signalingUrl, {
+    openHost(tabs, 0, today).create(today.defineMachine(counter), signalingUrl, {
       ...largest,
       snapshots: { newcomersSkipLog: false },
     }),

@@ -21,13 +21,16 @@ export const releases = [
 export type Release = (typeof releases)[number];
 
 /** The only release that shares a live group with today's code. */
-export const previous = 'fbf8df9a';
+export const previous = 'b11e9923';
 
-/** The releases whose code is kept. Today's code refuses the first. */
-export const runnableReleases: readonly RunnableRelease[] = ['03f91977', previous, 'b11e9923'];
-export type RunnableRelease = '03f91977' | typeof previous | 'b11e9923';
+/** The release before that one, which today's code refuses. */
+export const refused = 'fbf8df9a';
 
-/** The newest release has no stores yet. */
+/** The releases whose code is kept. */
+export const runnableReleases: readonly RunnableRelease[] = [refused, previous];
+export type RunnableRelease = typeof refused | typeof previous;
+
+/** The newest release lacks the stores of browsers and Workers that the others have. */
 export const releasesSince = (first: Release): readonly Release[] => releases.slice(releases.indexOf(first), -1);
 
 const read = (release: Release, name: string): Buffer => readFileSync(new URL(`${release}/${name}`, import.meta.url));

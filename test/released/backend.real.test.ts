@@ -17,17 +17,11 @@ import { closedAfterTest, serve, today } from './proxied-server.ts';
 import { released } from './released-code.ts';
 import type { Package } from './released-package.ts';
 import { notesBy, signedNotesBy } from './server-groups.ts';
-import { unsealed } from './unsealed.ts';
 
 const builds = { today, [previous]: released };
 const storedNotes = [...consumedNotes, ...pendingNotes];
 const boardOf = (build: Package) => ({ name: 'Board', machine: signedNotesBy(build.defineMachine) });
 const ledgerOf = (build: Package) => ({ name: 'ledger', machine: notesBy(build.defineMachine) });
-
-/** Returns the options with which a member opens a group, which stays unsealed if `peer` is the previous release. */
-function beside<Options extends { readonly machine: Parameters<typeof unsealed>[0] }>(peer: Package, options: Options) {
-  return peer === released ? { ...options, machine: unsealed(options.machine) } : options;
-}
 
 /** Extracts `server.br`, and returns a function that returns the path of one of its folders. */
 function extractServer(): (folder: 'data' | 'backups' | 'ann') => string {
@@ -70,7 +64,7 @@ async function expectFeed(flotilla: server.FlotillaServer, build: Package, { cur
 
 /** Checks that `ledger` has its notes, and accepts a command only once a second disk has joined. */
 async function expectLedger(flotilla: server.FlotillaServer, build: Package, pages: Package, stored: MadeServer) {
-  const ledger = await closedAfterTest(flotilla.open(beside(pages, ledgerOf(build))));
+  const ledger = await closedAfterTest(flotilla.open(ledgerOf(build)));
   expect([ledger.minDurableCopies, ledger.state]).toEqual([2, ['backend', 'page']]);
   await expect.poll(() => ledger.status().cause).toEqual({ kind: 'too-few-copies', required: 2, available: 1 });
 
@@ -90,7 +84,7 @@ async function expectServer(
 ): Promise<void> {
   expect(flotilla.address('Board')).toBe(stored.address);
   expect((await flotilla.groups()).map(({ name, id }) => [name, id])).toEqual(Object.entries(stored.groups));
-  const backend = await closedAfterTest(flotilla.open(beside(pages, boardOf(build))));
+  const backend = await closedAfterTest(flotilla.open(boardOf(build)));
   expect(backend.state).toEqual(storedNotes);
 
   const database = await closedAfterTest(pages.LevelDatabase.open(browserOfAnn ?? temporaryFolder()));
@@ -128,9 +122,9 @@ test.each([
     authorize: () => (isDown ? build.notNow : { user: 'ann', role: 'editor' }),
     log: () => undefined,
   });
-  const backend = await closedAfterTest(flotilla.open(beside(pages, boardOf(build))));
+  const backend = await closedAfterTest(flotilla.open(boardOf(build)));
   const database = await closedAfterTest(pages.LevelDatabase.open(temporaryFolder()));
-  const options = { ...beside(build, boardOf(pages)), database, server: flotilla.address('Board'), outbox: true };
+  const options = { ...boardOf(pages), database, server: flotilla.address('Board'), outbox: true };
   const open = () => closedAfterTest(pages.openRoom(options));
   const first = await open();
   await first.propose('before');
@@ -189,7 +183,7 @@ test.skipIf(!hasPostgres)(
     const start = (build: Package, schema: string) =>
       build.createServer({ ...serverOptions, store: server.postgres(poolFor(cluster.url()), { schema }) });
     const add = async (flotilla: server.FlotillaServer, build: Package): Promise<number> => {
-      await using group = await flotilla.open(beside(released, ledgerOf(build)));
+      await using group = await flotilla.open(ledgerOf(build));
       return await group.propose('note');
     };
     const first = await start(today, 'original');

@@ -6,7 +6,6 @@ import { signalingUrl, Tabs } from '../host/tabs.ts';
 import { timers } from '../machine/timers.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { extract, madeBy } from './archives.ts';
-import { unsealed } from './unsealed.ts';
 import { builds, mixedPairs, openHost } from './virtual-hosts.ts';
 
 const made = madeBy('b5a8a54a') as { readonly timers: { readonly id: GroupId; readonly elapsedMs: number } };
@@ -40,7 +39,7 @@ test.each(mixedPairs)(
   async (ofLeader, ofFollower) => {
     const tabs = new Tabs();
     const options = { autopilot: false };
-    const machineOf = (name: keyof typeof builds) => unsealed(builds[name].defineMachine(stopwatch));
+    const machineOf = (name: keyof typeof builds) => builds[name].defineMachine(stopwatch);
     const host = openHost(tabs, 0, builds[ofLeader]);
     const created = await tabs.opened(host.create(machineOf(ofLeader), signalingUrl, options));
     const { invite } = created;

@@ -6,7 +6,6 @@ import type { List, list } from '../host/tabs.ts';
 import { guardedAt2, listAt } from '../server/backend/backend-machines.ts';
 import { createInPage, mount, polling } from '../server/mounted.ts';
 import { released } from './released-code.ts';
-import { unsealed } from './unsealed.ts';
 
 const definition = {
   name: 'list',
@@ -14,9 +13,8 @@ const definition = {
   apply: (state: string[], command: string) => ({ state: [...state, command], result: state.length + 1 }),
 };
 
-// A backend seals its group at once. The upgrades use ordinary machines, and so bring the seal.
-const unsealedList: typeof list = unsealed(defineMachine(definition));
-const guarded: typeof list = unsealed(defineMachine({ ...definition, may: 'editor' }));
+const open: typeof list = defineMachine(definition);
+const guarded: typeof list = defineMachine({ ...definition, may: 'editor' });
 
 async function joinAsReleased(invite: string, machine: typeof list): Promise<List> {
   const database = await released.LevelDatabase.open(freshDirectory());
@@ -49,7 +47,7 @@ test.each([
   ['lacks access control', guardedAt2],
 ])('U4 a backend upgrades while a released voter %s, and the group continues', async (behaviour, machine) => {
   const server = await mount();
-  const { invite } = await server.flotilla.open({ name: 'board', machine: unsealedList });
+  const { invite } = await server.flotilla.open({ name: 'board', machine: open });
   const old = await joinAsReleased(invite, released.defineMachine(definition));
   const job = vi.fn();
   old.runInOneTab(() => void job('old'));

@@ -20,7 +20,6 @@ import { closedAfterTest, serve, today } from './proxied-server.ts';
 import { released } from './released-code.ts';
 import type { Package } from './released-package.ts';
 import { signedNotesBy } from './server-groups.ts';
-import { unsealed } from './unsealed.ts';
 
 vi.setConfig({ testTimeout: 90_000 });
 
@@ -98,10 +97,6 @@ describe.each([
   const { address, groups } = made[kind];
   beforeEach(({ skip }) => skip(kind === 'postgres' && !hasPostgres));
 
-  /** Today's backend would seal the group before a page of the previous release has opened it. */
-  const forBackend = <Machine extends Parameters<typeof unsealed>[0]>(machine: Machine): Machine =>
-    pages === released ? unsealed(machine) : machine;
-
   async function start(options: ServerOptions = {}) {
     const folder = extractStore(kind);
     const store =
@@ -113,7 +108,7 @@ describe.each([
 
   test('applies the scheduled command without a visitor, and repeats no earlier one', async () => {
     const apply = vi.fn(applyTimer);
-    const machine = forBackend(timersOf(build, apply).machine);
+    const machine = timersOf(build, apply).machine;
     const { flotilla } = await start({ machines: (name) => (name === 'timers' ? machine : null) });
     await expect.poll(() => apply.mock.calls.map(([, command]) => command), polling).toContainEqual({ id: 'pending' });
 
@@ -127,7 +122,7 @@ describe.each([
 
   test.each(['erased', 'merged'] as const)('keeps the commands, authors and removal of `%s`', async (name) => {
     const { flotilla, browserOfAnn } = await start();
-    const machine = forBackend(signedNotesBy(build.defineMachine));
+    const machine = signedNotesBy(build.defineMachine);
     const backend = await closedAfterTest(flotilla.open({ name, machine }));
     const ann = await signIn(flotilla, pages, name, 'ann', browserOfAnn);
     await ann.propose('today');
@@ -179,7 +174,7 @@ test.skipIf(!hasPostgres).each([
   const url = await loadDump(extractStore('postgres'));
   const start = async (build: Package) => {
     const flotilla = await serve(build, { store: build.postgres(poolFor(url)), log: () => undefined });
-    const machine = unsealed(signedNotesBy(build.defineMachine));
+    const machine = signedNotesBy(build.defineMachine);
     return { flotilla, group: await closedAfterTest(flotilla.open({ name: 'merged', machine })) };
   };
   const owner = await start(builds[first]);

@@ -20,7 +20,6 @@ import { list, type List, Tabs } from '../host/tabs.ts';
 import { mount, polling } from '../server/mounted.ts';
 import { type Build, released } from './released-code.ts';
 import { notesBy, signedNotesBy } from './server-groups.ts';
-import { unsealed } from './unsealed.ts';
 
 const today: Build = { ...node, defineMachine, openHostWith, socketConnect };
 
@@ -81,8 +80,7 @@ test('the server and one page are two disks, for the page and for the backend, a
 
 test.each([
   ['without', notesBy],
-  // An owner seals a new group at once, before the released page can write.
-  ['with', (define: typeof defineMachine) => unsealed(signedNotesBy(define))],
+  ['with', signedNotesBy],
 ])('D16 a released page follows the minimum, %s access control, and counts as a disk', async (_, by) => {
   const machineOf = (build: Build) => by(build.defineMachine) as ReturnType<typeof notesBy>;
   const { flotilla } = await mount();

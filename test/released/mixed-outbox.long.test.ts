@@ -4,11 +4,10 @@ import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { hostId, keys, signalingUrl, Tabs } from '../host/tabs.ts';
 import { previous } from './archives.ts';
 import { notesBy } from './server-groups.ts';
-import { unsealed } from './unsealed.ts';
 import { builds, openHost } from './virtual-hosts.ts';
 
 const { today, [previous]: released } = builds;
-const notes = unsealed(notesBy(today.defineMachine));
+const notes = notesBy(today.defineMachine);
 const options = { autopilot: false };
 
 test.each([0, 60_000])('it applies each command once and in order, after a delay of %i ms', async (delayMs) => {

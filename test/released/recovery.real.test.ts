@@ -7,14 +7,13 @@ import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { mount, polling } from '../server/mounted.ts';
 import { released } from './released-code.ts';
 import { notesBy, signedNotesBy } from './server-groups.ts';
-import { unsealed } from './unsealed.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
 async function mergeAfterRollback<State>(
   machineBy: (define: typeof defineMachine) => MachineDefinition<State, string, number>,
 ) {
-  const board = { name: 'board', machine: unsealed(machineBy(defineMachine)) };
+  const board = { name: 'board', machine: machineBy(defineMachine) };
   let server = await mount({ keepVote: true });
   const { id, invite } = await server.flotilla.open(board);
   const directory = temporaryFolder();

@@ -10,15 +10,11 @@ import { callEntry } from '../machine/log.ts';
 import { guardedTimers, timers, withDue, withoutDue } from '../machine/timers.ts';
 import { mount, polling } from '../server/mounted.ts';
 import { released, releasedCli } from './released-code.ts';
-import { unsealed } from './unsealed.ts';
 
 const guarded = { ...withoutDue, may: 'editor' };
 
-// A page of the previous release would halt at a seal, and its server cannot hold a sealed group.
-const sharedTimers = unsealed(defineMachine(withDue));
-const sharedGuardedTimers = unsealed(
-  defineMachine({ ...withDue, may: (_state, _command, { role }) => role !== 'server' }),
-);
+const sharedTimers = defineMachine(withDue);
+const sharedGuardedTimers = defineMachine({ ...withDue, may: (_state, _command, { role }) => role !== 'server' });
 
 test.each([
   ['without', sharedTimers, released.defineMachine(withoutDue)],
@@ -28,7 +24,7 @@ test.each([
   async (_, machine, earlier) => {
     const { flotilla } = await mount();
     const database = await released.LevelDatabase.open(freshDirectory());
-    const before = unsealed(machine === sharedTimers ? defineMachine(withoutDue) : defineMachine(guarded));
+    const before = machine === sharedTimers ? defineMachine(withoutDue) : defineMachine(guarded);
     const backend = await flotilla.open({ name: 'lot', machine: before });
     const { invite } = backend;
     const old = await released.joinGroup({ machine: earlier, invite, database });

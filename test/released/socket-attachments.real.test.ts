@@ -12,9 +12,8 @@ import { listBy } from '../server/edge/machines.ts';
 import { Workerd } from '../server/edge/workerd.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { releasedEntry } from './released-code.ts';
-import { unsealed } from './unsealed.ts';
 
-const list = unsealed(listBy(defineMachine));
+const list = listBy(defineMachine);
 const released = (folder: string): string => releasedEntry(`${folder}/index.js`);
 const current = (folder: string): string => resolve('src', folder === 'edge' ? 'server/edge' : folder, 'index.ts');
 const directions = [

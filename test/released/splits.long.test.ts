@@ -4,13 +4,15 @@ import type { Host } from '../../src/host/host.ts';
 import { forceNewGeneration } from '../../src/features/recovery/new-generation.ts';
 import { listCalled, type List, Tabs } from '../host/tabs.ts';
 import { previous } from './archives.ts';
-import { unsealed } from './unsealed.ts';
 import { builds, openHost } from './virtual-hosts.ts';
 
 test('M25 a host yields to a survivor of the previous release, which can also open its store afterwards', async () => {
   const tabs = new Tabs();
   const { hosts, groups } = await tabs.gather(2);
-  const [{ id, invite } = expect.fail()] = groups;
+  const [founder = expect.fail()] = groups;
+  const { id, invite } = founder;
+  await tabs.outcome(founder.propose('shared'));
+  await tabs.pass(1000);
   for (const host of hosts) host.close();
   // The greater id survives. These bytes give ids that begin with "_" and "A".
   for (const [number, byte] of [255, 0].entries()) {
@@ -19,7 +21,7 @@ test('M25 a host yields to a survivor of the previous release, which can also op
     let calls = 0;
     await forceNewGeneration(database, record, (length) => new Uint8Array(length).fill(byte).fill(calls++, 1, 2));
   }
-  const list = unsealed(listCalled('list'));
+  const list = listCalled('list');
   const open = (host: Host): Promise<List> => tabs.opened(host.join(list, invite));
   const old = await open(openHost(tabs, 0, builds[previous]));
   const host = openHost(tabs, 1, builds.today);
@@ -34,9 +36,9 @@ test('M25 a host yields to a survivor of the previous release, which can also op
   const lost = new Promise((resolve) => rolledBack.on('conflict', ({ cause }) => resolve(cause)));
   expect(await tabs.outcome(lost)).toMatchObject([{ command: 'current' }]);
   await tabs.outcome(rolledBack.propose('together'));
-  await tabs.until(() => old.state.length === 2, 'replication');
+  await tabs.until(() => old.state.length === 3, 'replication');
   expect([old.state, rolledBack.state]).toEqual([
-    ['old', 'together'],
-    ['old', 'together'],
+    ['shared', 'old', 'together'],
+    ['shared', 'old', 'together'],
   ]);
 });

@@ -15,12 +15,11 @@ import { compileCommand } from '../compiled-command.ts';
 import { freshDirectory, ServerProcess } from '../cli/server-process.ts';
 import { type Build, released } from './released-code.ts';
 import { notesBy } from './server-groups.ts';
-import { unsealed } from './unsealed.ts';
 
 type Notes = Group<readonly string[], string, number>;
 
 const today: Build = { ...node, defineMachine, openHostWith, socketConnect };
-const notes = unsealed(notesBy(defineMachine));
+const notes = notesBy(defineMachine);
 const patiently = { timeout: 30_000 };
 const tuned = { compression: true, snapshots: { trailingEntries: 0 } };
 const text = 'x'.repeat(900_000);

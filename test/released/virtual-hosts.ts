@@ -1,4 +1,4 @@
-/** Opens hosts of 1.0.0-rc.1, 1.0.0-rc.2 and today's code on `Tabs`, for mixed groups in virtual time. */
+/** Opens hosts of the last two releases and of today's code on `Tabs`, for mixed groups in virtual time. */
 import { features } from '../../src/features/index.ts';
 import { Host } from '../../src/host/host.ts';
 import { type setSubtle, subtle } from '../../src/identity/subtle.ts';
@@ -6,7 +6,7 @@ import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { wireMinor } from '../../src/transport/wire-minors.ts';
 import { hostId, keys, type Tabs } from '../host/tabs.ts';
-import { previous, type RunnableRelease } from './archives.ts';
+import { previous, refused, type RunnableRelease } from './archives.ts';
 import { importChunks, importPackage } from './released-package.ts';
 
 type BuildName = 'today' | RunnableRelease;
@@ -33,9 +33,8 @@ async function load(release: RunnableRelease, minor: number): Promise<Build> {
 
 export const builds: Readonly<Record<BuildName, Build>> = {
   today: { Host, features, defineMachine, wireMinor },
-  '03f91977': await load('03f91977', 11),
-  [previous]: await load(previous, 12),
-  b11e9923: await load('b11e9923', 13),
+  [refused]: await load(refused, 12),
+  [previous]: await load(previous, 13),
 };
 
 /** Opens the host of tab `number`. Its links and its database run today's code. */

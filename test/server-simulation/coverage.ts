@@ -190,7 +190,6 @@ const inEveryPersonalLinkBatch = [
   'released leader',
   'unsealed command',
   'group sealed after unsealed commands',
-  'released page halted',
   'seal rolled back',
   'histories merged',
   'group recovered',

@@ -4,17 +4,16 @@
  * of the previous release. In `random-users/club`, the files `link-checks.ts`, `authors.ts` and `reunion.ts` each state
  * one check.
  *
- * `FIRST_SEED=1000 SEEDS=300` chooses the seeds. A seed that fails prints all its steps. With `ON_RELEASE=1`, all pages
- * run 1.0.0-rc.1, whose faults the checks must find.
+ * `FIRST_SEED=1000 SEEDS=300` chooses the seeds. A seed that fails prints all its steps.
  */
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { cases, fullTier } from '../cases.ts';
-import { previous, type RunnableRelease } from '../released/archives.ts';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { cases } from '../cases.ts';
+import { previous } from '../released/archives.ts';
 import { unpackModules } from '../released/released-package.ts';
 import { bundleReleased } from './random-users/bundles.ts';
-import type { Run } from './random-users/club/worker.ts';
 import { type SeedRunner, startSeedRunner } from './random-users/seed-runner.ts';
+import type { Seeded } from './random-users/serve-runs.ts';
 
 /** A batch of this size must have everything below. */
 const fullBatch = 100;
@@ -33,41 +32,21 @@ const expected = [
 
 const { FIRST_SEED = '1', SEEDS = cases(40) } = process.env;
 const seeds = Array.from({ length: Number(SEEDS) }, (_, i) => Number(FIRST_SEED) + i);
-const isOnRelease = process.env.ON_RELEASE === '1';
-
-async function startRunner(release: RunnableRelease): Promise<SeedRunner<Run>> {
-  const releasedPage = await bundleReleased(join(unpackModules(release), 'index.js'));
-  return startSeedRunner(new URL('random-users/club/', import.meta.url), releasedPage);
-}
 
 const happened = new Set<string>();
-let runner: SeedRunner<Run>;
+let runner: SeedRunner<Seeded>;
 beforeAll(async () => {
-  runner = await startRunner(isOnRelease ? '03f91977' : previous);
+  const releasedPage = await bundleReleased(join(unpackModules(previous), 'index.js'));
+  runner = await startSeedRunner(new URL('random-users/club/', import.meta.url), releasedPage);
 });
 afterAll(() => runner.close());
 
 test.each(seeds)('ready links admit, changes keep their authors, and saved members agree: seed %i', async (seed) => {
-  const { faults, counts, story } = await runner.run({ seed, isOnRelease });
+  const { faults, counts, story } = await runner.run({ seed });
   for (const what of Object.keys(counts)) happened.add(what);
   expect(faults, faults.length > 0 ? story.join('\n') : '').toEqual([]);
 });
 
 test.runIf(seeds.length >= fullBatch)('the seeds have exercised every kind of step and check', () => {
   expect(expected.filter((what) => !happened.has(what))).toEqual([]);
-});
-
-test('each check finds the faults of release 1.0.0-rc.1', { ...fullTier, timeout: 1_200_000 }, async () => {
-  const missing = new Set<string>([
-    ...['ready link admits nobody', 'ready link needs its own browser', 'ended link not reported'],
-    ...['saved as another user', "in another user's form", 'not a new user after forgetting'],
-    'saved but different',
-  ]);
-  const faulty = await startRunner('03f91977');
-  onTestFinished(() => faulty.close());
-  for (let seed = 1; seed <= fullBatch && missing.size > 0; seed++) {
-    const { faults } = await faulty.run({ seed, isOnRelease: true });
-    for (const { kind } of faults) missing.delete(kind);
-  }
-  expect([...missing]).toEqual([]);
 });

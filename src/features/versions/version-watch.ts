@@ -120,13 +120,9 @@ export class VersionWatch implements GroupFeature {
     const areEnough = report
       ? report.versionLimit >= machine.version
       : voters.length - lacking.length >= majority(voters.length);
-    // A page of 1.0.0-rc.2 that leads cannot seal the group. It must reload, unless it can hand over (C35).
-    const { seal } = replicas.visible.member;
-    const outdated = seal.successorFor(machine.version) === undefined ? seal.outdated : null;
-    const isOutdatedLeader = ({ id }: PeerStatus): boolean => id === outdated?.member && !outdated.isServer;
+    if (areEnough) return [];
     // A voter that has signed out is neither connected nor absent, and nobody can ask it to return.
-    return voters
-      .filter((voter) => isOutdatedLeader(voter) || (!areEnough && lacksVersion(voter)))
+    return lacking
       .filter(({ id, connected }) => connected || absent.some((other) => other.id === id))
       .map(({ id, connected }) => ({
         id,

@@ -8,11 +8,10 @@
  * - `early`: earlier commands of the session are missing from the log, and must be sent first.
  * - `busy`: the batch cannot be appended now.
  */
-import { votersOf } from '../../core/configuration.ts';
 import type { Raft } from '../../core/raft.ts';
 import type { Index, NodeId } from '../../core/types.ts';
 import { founding } from '../../machine/apply/access-control-start.ts';
-import { dueSession, whenHarmless, encodeFirstVersion } from '../../machine/log/disguises.ts';
+import { dueSession, encodeFirstVersion } from '../../machine/log/disguises.ts';
 import {
   encodeLogCommands,
   type LogCommand,
@@ -23,7 +22,6 @@ import {
 } from '../../machine/log/log-command.ts';
 import type { ProposeRefusalReason } from '../../transport/messages.ts';
 import type { CommandSigning } from '../member-policy.ts';
-import type { PeerReports } from '../peer-reports.ts';
 import type { GroupClock } from '../time/group-clock.ts';
 import { type LeaderTime, timeEntries } from '../time/leader-time.ts';
 import { AcceptedSequences } from './accepted-sequences.ts';
@@ -50,7 +48,6 @@ export interface CommandAppenderInit {
   readonly groupClock: GroupClock;
   readonly leaderTime: Pick<LeaderTime, 'elapsed'>;
   readonly machine: SessionState;
-  readonly peers: Pick<PeerReports, 'unsealable' | 'isAlwaysOn' | 'isConnected'>;
   /** Access control: signs this member's commands, and lets the leader admit those of others. */
   readonly signing: CommandSigning;
   /**
@@ -148,8 +145,6 @@ export class CommandAppender {
     if (this.#init.isLogFull() && fresh.reduce((sum, { byteLength }) => sum + byteLength, 0) > maxResentBytes)
       return 'busy';
     const contents = fresh.map((payload) => decodeContent(payload, session));
-    if (contents.some((it) => it.kind === 'fence' && it.neededFor === whenHarmless) && !this.#isFenceHarmless)
-      return 'busy';
     if (!this.#admitVersions(batch, contents, versionLimit)) return 'busy';
     const missedMs = signing.admit(proposer, payloads.slice(duplicates));
     if (missedMs === null) return 'busy';
@@ -170,7 +165,7 @@ export class CommandAppender {
       // No time passes between the commands of one batch.
       elapsedMs: i === 0 ? intervalMs - before.length * maxElapsedMs : 0,
       wallTime,
-      versionLimit: this.#raisesLimit(contents[i], versionLimit) ? maxVersion : versionLimit,
+      versionLimit: raisesLimit(contents[i], versionLimit) ? maxVersion : versionLimit,
       proposer,
       session,
       sequence: firstSequence + i,
@@ -178,23 +173,6 @@ export class CommandAppender {
       payload: this.#init.signing.amend?.(payload) ?? payload,
     }));
     return before.concat(commands);
-  }
-
-  /** Whether all voters and all connected members are known to run a release that continues after a fence (C35). */
-  get #isFenceHarmless(): boolean {
-    const { raft, peers } = this.#init;
-    return peers.unsealable.length === 0 && votersOf(raft.configuration).every((voter) => peers.isConnected(voter));
-  }
-
-  /**
-   * Returns whether an entry gets the highest version limit, at which earlier releases halt. A fence for a version
-   * that no majority supports keeps the ordinary limit. Every member rejects it, which tells its proposer that limit.
-   */
-  #raisesLimit(content: EntryContent | undefined, versionLimit: number): boolean {
-    const { peers } = this.#init;
-    if (content?.kind === 'fence')
-      return content.neededFor <= versionLimit && !peers.unsealable.some((id) => peers.isAlwaysOn(id));
-    return content !== undefined && mayRaiseLimit(content);
   }
 
   /**
@@ -262,3 +240,12 @@ export class CommandAppender {
 /** Earlier releases must halt at these entries instead of ignoring them, and do so only within the version limit. */
 const mayRaiseLimit = ({ kind }: EntryContent): boolean =>
   kind === 'minimum' || kind === 'due-switch' || kind === 'fence';
+
+/**
+ * Returns whether an entry gets the highest version limit, at which earlier releases halt. A fence for a version
+ * that no majority supports keeps the ordinary limit. Every member rejects it, which tells its proposer that limit.
+ */
+function raisesLimit(content: EntryContent | undefined, versionLimit: number): boolean {
+  if (content?.kind === 'fence') return content.neededFor <= versionLimit;
+  return content !== undefined && mayRaiseLimit(content);
+}

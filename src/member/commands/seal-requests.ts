@@ -4,14 +4,14 @@
  *
  * - **A new group** is sealed before its first command, which waits for that.
  * - **An upgrade** waits for the fence, and then carries the seal itself.
- * - **Any other group** is sealed once that halts nobody, which the leader decides. Nothing waits for it.
+ * - **Any other group** is sealed as soon as its leader accepts that. Nothing waits for it.
  *
- * With access control only an owner asks, because 1.0.0-rc.2 halts only at an owner's fence.
+ * With access control only an owner asks, because only an owner's fence takes effect.
  */
 import type { Clock } from '../../clock.ts';
 import type { Raft } from '../../core/raft.ts';
 import type { Random } from '../../core/random.ts';
-import type { NodeId, Term } from '../../core/types.ts';
+import type { NodeId } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { hostOf } from '../../ids.ts';
 import { supportedVersionIn, upgradeTooEarly } from '../../machine/apply/group-version.ts';
@@ -22,15 +22,9 @@ import { haltingPayload, sealingUpgrade, sealSession, whenHarmless } from '../..
 import type { GroupRegion, Seal } from '../../machine/environment/seal.ts';
 import { Backoff } from '../../retry.ts';
 import type { AttachedPolicy, CommandSigning } from '../member-policy.ts';
-import type { MembershipRequests } from '../membership/membership-requests.ts';
 import type { PeerReports } from '../peer-reports.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
 import type { Proposals } from './proposals.ts';
-
-/** Why commands wait for the seal: a leader or a server runs 1.0.0-rc.2, or no owner has sent it. */
-export type SealObstacle =
-  | { readonly kind: 'outdated'; readonly member: NodeId; readonly isServer: boolean }
-  | { readonly kind: 'needs-owner' };
 
 export interface SealRequestsInit {
   readonly id: NodeId;
@@ -42,7 +36,6 @@ export interface SealRequestsInit {
   readonly proposals: Pick<Proposals<unknown>, 'pending' | 'upgrades' | 'list'>;
   readonly signing: CommandSigning;
   readonly policy: Pick<AttachedPolicy, 'revision'>;
-  readonly membership: () => Pick<MembershipRequests, 'add'>;
   readonly isReadOnly: () => boolean;
   /** Returns whether the machine has scheduled a command. */
   readonly hasDue: () => boolean;
@@ -89,14 +82,10 @@ export class SealRequests {
   /** The seal that this member proposes. Its region and seed are chosen once, because predictions use them. */
   #proposed: Seal | null = null;
   #request: Request | null = null;
-  /** The term in which a leader has not raised the limit of a fence. That shows its release even without a link. */
-  #outdatedIn: Term | null = null;
   /** Why the fence for the pending upgrade was rejected, until `prepareUpgrade` has reported it. */
   #upgradeRefusal: RaftError | null = null;
   /** Each upgrade with its terms, so that a retry sends the same bytes and can reuse their signature. */
   readonly #upgrades = new WeakMap<Uint8Array, Uint8Array>();
-  /** The request that an outdated leader hand over, for the pending upgrade; null if none was made. */
-  #transfer: { readonly term: Term; hasEnded: boolean } | null = null;
   #stopTimer: (() => void) | null = null;
   #isStopped = false;
 
@@ -125,38 +114,17 @@ export class SealRequests {
     return this.#mayWrite && (!signing.isActive || signing.author?.role === 'owner');
   }
 
-  /** The linked member of 1.0.0-rc.2 that prevents a seal: a log-only member, which cannot halt, or the leader. */
-  get outdatedPeer(): NodeId | null {
-    if (!this.#isSealable) return null;
-    const { raft, peers } = this.#init;
-    const leader = raft.contact?.leader;
-    return peers.unsealable.find((id) => peers.isAlwaysOn(id)) ?? peers.unsealable.find((id) => id === leader) ?? null;
-  }
-
-  /** Why the group cannot be sealed or upgraded now, as far as that is another member's release; otherwise null. */
-  get outdated(): Extract<SealObstacle, { kind: 'outdated' }> | null {
-    const { raft, peers } = this.#init;
-    const member = this.outdatedPeer ?? (raft.contact?.term === this.#outdatedIn ? raft.contact.leader : null);
-    return member === null ? null : { kind: 'outdated', member, isServer: peers.isAlwaysOn(member) };
-  }
-
   /** Whether commands wait until the group is sealed. */
   get #isAwaited(): boolean {
-    const { machine, peers } = this.#init;
-    const { seal, unused } = machine.sealing;
+    const { seal, unused } = this.#init.machine.sealing;
     if (seal !== null || unused === null || !this.#isSealable) return false;
-    if (unused === 'restored') return true;
     // An owner seals a new group at once, so any other user is in an empty group that an earlier release has created.
-    const outdated = this.outdatedPeer;
-    if (outdated === null) return this.#maySeal;
-    // A page of that release leads and has these rules, so they were written to run unsealed.
-    return peers.isAlwaysOn(outdated) || (peers.machineVersionOf(outdated) ?? 0) < this.#running;
+    return unused === 'restored' || this.#maySeal;
   }
 
-  /** Why commands wait for the seal; null if they do not, or only until the leader has committed it. */
-  get obstacle(): SealObstacle | null {
-    if (!this.#isAwaited || !this.#mayWrite) return null;
-    return this.outdated ?? (this.#maySeal ? null : { kind: 'needs-owner' });
+  /** Whether this member's commands wait for a seal that only an owner can send. */
+  get needsOwner(): boolean {
+    return this.#isAwaited && this.#mayWrite && !this.#maySeal;
   }
 
   /** The seal under which this member's next command is expected to run, and the number of entries that precede it. */
@@ -197,10 +165,10 @@ export class SealRequests {
   }
 
   #goal(isAwaited: boolean): Goal | null {
-    const { raft, machine, peers, proposals, signing, hasDue } = this.#init;
+    const { raft, machine, proposals, signing, hasDue } = this.#init;
     // A session needs a recent index, and a member that is behind may not know of the seal yet.
     const isCaughtUp = raft.snapshotPoint()?.term === raft.contact?.term;
-    if (!isCaughtUp || !this.#maySeal || this.outdatedPeer !== null) return null;
+    if (!isCaughtUp || !this.#maySeal) return null;
     const running = this.#running;
     // A group without entries counts as empty. With access control it has some, and no owner may be online later.
     if (isAwaited)
@@ -214,9 +182,7 @@ export class SealRequests {
     this.#upgradeRefusal = null;
     // Code that lacks the running version does not know its options.
     if (unused !== null || machine.definition.forProposals(running).version !== running) return null;
-    if (isFenced) return { version: running, isForUpgrade: false };
-    const mayBeHarmless = peers.unsealable.length === 0 && this.#outdatedIn !== raft.contact?.term;
-    return mayBeHarmless ? { version: whenHarmless, isForUpgrade: false } : null;
+    return { version: isFenced ? running : whenHarmless, isForUpgrade: false };
   }
 
   /** Sends an attempt if one is due. Returns false while it is being signed. */
@@ -247,6 +213,7 @@ export class SealRequests {
     const { raft, peers, policy } = this.#init;
     const { upstream, contact, configuration } = raft;
     const link = upstream === null ? null : peers.linkTo(upstream);
+    // A leader of 1.0.0-rc.3 refuses such a fence while a voter is away, or an older release is connected to it.
     const members = version === whenHarmless ? [configuration.version, peers.linked.length, peers.departures] : [];
     // A change of the permissions can invalidate a session (P5).
     const circumstances = [version, isForUpgrade, contact?.term, policy.revision, ...members].join();
@@ -268,7 +235,7 @@ export class SealRequests {
   /** Ends an attempt that has been applied without reaching its goal. */
   #readOutcome(goal: Goal, request: Request): void {
     if (request.attempt === null) return;
-    const { raft, machine } = this.#init;
+    const { machine } = this.#init;
     const { session, payloads } = request.attempt.batch;
     const verdict = machine.outcomeOf(session, 1)?.verdict;
     const isRejected = verdict?.kind === 'rejected';
@@ -276,13 +243,15 @@ export class SealRequests {
     request.attempt = null;
     request.isAppended = false;
     const supported = isRejected ? supportedVersionIn(verdict.reason) : null;
-    const isOutdated = supported !== null && supported >= goal.version;
-    if (isOutdated) this.#outdatedIn = raft.contact?.term ?? null;
+    // The versions allow the fence, but its limit was not raised: 1.0.0-rc.2 leads or serves, behind 1.0.0-rc.3.
+    const isBlocked = supported !== null && supported >= goal.version;
     if (isRejected && goal.isForUpgrade) {
-      const why = isOutdated ? outdatedLeader : `a majority supports only version ${supported ?? this.#running}`;
+      const why = isBlocked
+        ? 'the leader or a server runs an older release of Flotilla'
+        : `a majority supports only version ${supported ?? this.#running}`;
       this.#upgradeRefusal = upgradeTooEarly(goal.version, why);
     }
-    this.#retryIn(request, isOutdated ? slowRetryMs : request.backoff.next(), goal.version !== whenHarmless);
+    this.#retryIn(request, isBlocked ? slowRetryMs : request.backoff.next(), goal.version !== whenHarmless);
   }
 
   #retryIn(request: Request, delayMs: number, wakes: boolean): void {
@@ -294,14 +263,12 @@ export class SealRequests {
 
   /**
    * Returns the payload to send for a pending upgrade, the error with which it must be refused, or null while it waits
-   * for the fence or for another leader. It does not wait for a member's update, because it holds up later commands.
+   * for the fence. It does not wait for a member's update, because it holds up later commands.
    */
   prepareUpgrade(upgrade: Uint8Array): Uint8Array | RaftError | null {
     if (!this.#isSealable) return upgrade;
     const version = versionOf(upgrade);
     if (!this.#maySeal) return new RaftError('NOT_ALLOWED', 'only an owner may upgrade the group');
-    if (this.outdatedPeer !== null)
-      return this.#replacesLeader(version) ? null : upgradeTooEarly(version, outdatedLeader);
     if (this.#init.machine.sealing.isFenced) {
       const sealing = this.#upgrades.get(upgrade) ?? sealingUpgrade(version, this.#sealFor(version));
       this.#upgrades.set(upgrade, sealing);
@@ -310,46 +277,8 @@ export class SealRequests {
     return this.#upgradeRefusal;
   }
 
-  /** Returns a voter that can upgrade the group to `version`, if only the page that leads prevents that. */
-  successorFor(version: number): NodeId | undefined {
-    const { id, raft, peers } = this.#init;
-    if (this.outdated?.isServer !== false) return undefined;
-    const canUpgrade = (voter: NodeId): boolean =>
-      !peers.unsealable.includes(voter) && (peers.machineVersionOf(voter) ?? 0) >= version;
-    const voters = raft.configuration.voters.filter(canUpgrade);
-    return voters.includes(id) ? id : voters[0];
-  }
-
-  /** Asks an outdated leader once to hand over. Returns whether it may still do so. */
-  #replacesLeader(version: number): boolean {
-    const { raft, membership, wake } = this.#init;
-    const successor = this.successorFor(version);
-    if (successor === undefined) return false;
-    if (this.#transfer?.term === raft.term) {
-      const { hasEnded } = this.#transfer;
-      if (hasEnded) this.#transfer = null;
-      return !hasEnded;
-    }
-    const transfer = { term: raft.term, hasEnded: false };
-    this.#transfer = transfer;
-    try {
-      membership().add({ kind: 'transfer', id: successor }, null, () => {
-        transfer.hasEnded = true;
-        wake();
-      });
-    } catch (error) {
-      if (!(error instanceof RaftError)) throw error;
-      transfer.hasEnded = true;
-    }
-    wake();
-    return true;
-  }
-
   stop(): void {
     this.#isStopped = true;
     this.#stopTimer?.();
   }
 }
-
-/** Completes the message of `upgradeTooEarly`. */
-export const outdatedLeader = 'the leader or a server runs Flotilla 1.0.0-rc.2, and must be updated first';

@@ -72,7 +72,7 @@ export class PeerState implements StateSource {
     const rank = (id: NodeId): number => (preferred.includes(id) ? 0 : 2) + (peers.reportOf(id)?.isHidden ? 1 : 0);
     const hasState = (id: NodeId): boolean => haveSameHost(id, this.#init.id) || (peers.reportOf(id)?.applied ?? 0) > 0;
     return sources(Infinity)
-      .filter((id) => hasState(id) && !peers.isAlwaysOn(id) && !peers.isOutdated(id) && !peers.unsealable.includes(id))
+      .filter((id) => hasState(id) && !peers.isAlwaysOn(id) && !peers.isOutdated(id))
       .sort((one, other) => rank(one) - rank(other));
   }
 

@@ -7,11 +7,11 @@ import type { PersonId } from '../../../src/ids.ts';
 import { MemoryDatabase, MemoryStores } from '../../../src/storage/memory.ts';
 import { TestBrowser } from '../../host/browser.ts';
 import { signalingUrl, Tabs } from '../../host/tabs.ts';
-import { unsealed } from '../../released/unsealed.ts';
+import { previous } from '../../released/archives.ts';
 import { builds } from '../../released/virtual-hosts.ts';
-import { defineSayings, sayings, type Sayings, type SayingsMachine } from './browsers.ts';
+import { sayings, type Sayings } from './browsers.ts';
 
-export type Platform = 'browser' | 'process' | '1.0.0-rc.1' | '1.0.0-rc.2';
+export type Platform = 'browser' | 'process' | 'previous';
 
 /** A browser that reopens its group after a recovery, as an application does. */
 export class Device {
@@ -57,11 +57,7 @@ export class Device {
     const { clock, network } = this.#club;
     if (this.platform === 'browser') return this.#browser.openOn(database);
     if (this.platform === 'process') return this.#club.hostOn(database, database.host, {});
-    const {
-      Host: ReleasedHost,
-      features,
-      wireMinor,
-    } = builds[this.platform === '1.0.0-rc.1' ? '03f91977' : 'fbf8df9a'];
+    const { Host: ReleasedHost, features, wireMinor } = builds[previous];
     network.setOwner(database.host, database);
     return new ReleasedHost({
       database,
@@ -84,11 +80,10 @@ export class Device {
     };
     const { hasOutbox: outbox, earlyCommit } = this;
     const options = { autopilot: false, snapshots: { trailingEntries: 0 }, confirmLink, outbox, earlyCommit };
-    const { machine } = this.#club;
     const stored = this.#group && (await this.database.group(this.#group.id));
-    if (link !== undefined) this.#group = await host.join(machine, link, options);
-    else if (stored === null) this.#group = await host.create(machine, signalingUrl, options);
-    else this.#group = await host.open(machine, stored, options);
+    if (link !== undefined) this.#group = await host.join(sayings, link, options);
+    else if (stored === null) this.#group = await host.create(sayings, signalingUrl, options);
+    else this.#group = await host.open(sayings, stored, options);
     this.group.presence.set({ name: this.#name });
     this.group.on('conflict', ({ code }) => void this.conflicts.push(code));
     this.group.on('stopped', ({ code }) => {
@@ -105,7 +100,7 @@ export class Device {
     const { database } = this;
     const host = this.#browser.openOn(new MemoryDatabase(database, this.#stores), number);
     const stored = (await database.group(this.group.id)) ?? expect.fail();
-    return this.#club.outcome(host.open(this.#club.machine, stored, { autopilot: false, outbox: this.hasOutbox }), 20);
+    return this.#club.outcome(host.open(sayings, stored, { autopilot: false, outbox: this.hasOutbox }), 20);
   }
 
   /** Forces a recovery, and opens the group again once that is stored. */
@@ -141,14 +136,6 @@ export class Device {
 }
 
 export class Club extends Tabs {
-  readonly machine: SayingsMachine;
-
-  /** @param guest a platform that must be able to run in the group, even if today's code has created it */
-  constructor(guest: Platform = 'browser') {
-    super();
-    this.machine = guest === '1.0.0-rc.2' ? unsealed(defineSayings()) : sayings;
-  }
-
   async device(name: string, platform: Platform = 'browser'): Promise<Device> {
     return new Device(this, name, platform, await makeIdentity());
   }
@@ -168,7 +155,7 @@ export interface Scene extends Readonly<Record<'ann' | 'ben' | 'di' | 'phone', D
 
 /** Ben and Di are editors on `platform`. Ann's phone has not opened anything yet. */
 export async function openClub(platform: Platform = 'browser'): Promise<Scene> {
-  const club = new Club(platform);
+  const club = new Club();
   const ann = await club.device('Ann');
   const ben = await club.device('Ben', platform);
   const di = await club.device('Di', platform);

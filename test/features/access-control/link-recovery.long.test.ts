@@ -48,7 +48,7 @@ async function loseAnnDuring({ club, ann, ben, di }: Scene, change: () => Promis
 }
 
 describe('P48 the recovery', () => {
-  test.each(['browser', '1.0.0-rc.2'] as const)(
+  test.each(['browser', 'previous'] as const)(
     "keeps a command beyond the source's commit index (%s)",
     async (platform) => {
       const scene = await openClub(platform);

@@ -11,11 +11,8 @@ export interface RefusedScene extends Readonly<Record<'ann' | 'ben' | 'cy' | 'di
 export type Restriction = 'editor' | 'reader' | 'removed' | 'device removed';
 
 /** Ann and Ben are owners, and Cy and Di editors. Only Ann votes. Ann and Cy run on `ofAnn`, the others on `ofBen`. */
-export async function gather(
-  ofAnn: Platform = 'browser',
-  ofBen: Platform = 'browser',
-  club: Club = new Club(ofBen),
-): Promise<RefusedScene> {
+export async function gather(ofAnn: Platform = 'browser', ofBen: Platform = 'browser'): Promise<RefusedScene> {
+  const club = new Club();
   const ann = await club.device('Ann', ofAnn);
   const ben = await club.device('Ben', ofBen);
   const cy = await club.device('Cy', ofAnn);

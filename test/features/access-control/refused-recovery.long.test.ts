@@ -8,7 +8,7 @@ import { hostSigner, makeIdentity } from '../../../src/identity/host-keys.ts';
 import { signGeneration } from '../../../src/identity/recovery-proof.ts';
 import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
 import type { sayings } from './browsers.ts';
-import { Club, type Device, openClub } from './link-recovery-club.ts';
+import { type Device, openClub } from './link-recovery-club.ts';
 import {
   expectLines,
   gather,
@@ -356,7 +356,7 @@ describe('P56 a rejected side', () => {
     expect(roleOf(ann, ann)).toBe('owner');
   });
 
-  test.each(['browser', '1.0.0-rc.2'] as const)('stops nobody whom it has removed (%s)', async (platform) => {
+  test.each(['browser', 'previous'] as const)('stops nobody whom it has removed (%s)', async (platform) => {
     const { club, ann, ben, cy } = await recoverAsFormerOwner(await gather('browser', platform), 'editor');
     await club.outcome(ben.group.users.remove(cy.user));
     await cy.open();
@@ -611,17 +611,9 @@ test('P49 a member with newer data follows a recovery by personal link after 48 
   await ben.sees('by link');
 });
 
-test('a reader infers the rejection that a host of 1.0.0-rc.1 does not send', async () => {
-  const { club, ann, ben } = await recoverAsFormerOwner(await gather('1.0.0-rc.2'), 'reader');
-  // The club's links run today's code, so two hosts of that release could not have set the scene.
-  ann.platform = '1.0.0-rc.1';
-  await ann.open();
-  await club.until(() => ben.group.split?.isSurvivor === false, 'the rejection', 20);
-});
-
-describe('beside 1.0.0-rc.2', () => {
+describe('beside the previous release', () => {
   test.each(['editor', 'reader', 'removed'] as const)('a former owner is told, and goes back (%s)', async (how) => {
-    const { club, ann, ben } = await recoverAsFormerOwner(await gather('1.0.0-rc.2'), how);
+    const { club, ann, ben } = await recoverAsFormerOwner(await gather('previous'), how);
     await ann.open();
     await expectLines(club, 40_000, [ben, refused]);
     await goBack(club, ben);
@@ -631,7 +623,7 @@ describe('beside 1.0.0-rc.2', () => {
   });
 
   test('the others are told of its rejected recovery, and it of theirs', async () => {
-    const { club, ann, ben } = await recoverAsFormerOwner(await gather('browser', '1.0.0-rc.2'), 'editor');
+    const { club, ann, ben } = await recoverAsFormerOwner(await gather('browser', 'previous'), 'editor');
     await ann.open();
     await expectLines(club, 3000, [ann, informed]);
     expect(ben.conflicts).toEqual(['RECOVERED_TWICE']);
@@ -642,11 +634,11 @@ describe('beside 1.0.0-rc.2', () => {
   });
 
   test('it opens the store of a browser that has been told, or has yielded', async () => {
-    const scene = await gather('browser', 'browser', new Club('1.0.0-rc.2'));
+    const scene = await gather();
     const { club, ann, ben } = await recoverAsFormerOwner(scene, 'editor');
     await ann.open();
     await club.leave(ann, ben);
-    ben.platform = '1.0.0-rc.2';
+    ben.platform = 'previous';
     await ben.open();
     await ben.say('on the old release');
     expect(ben.group.split).toEqual({ isSurvivor: false });
@@ -655,7 +647,7 @@ describe('beside 1.0.0-rc.2', () => {
     await ben.open();
     await goBack(club, ben);
     await club.leave(ben);
-    ben.platform = '1.0.0-rc.2';
+    ben.platform = 'previous';
     await ben.open();
     await ann.open();
     await ben.sees('shared');

@@ -42,7 +42,7 @@ test('P44 a voter who writes alone, and whom a recovered side has removed, rejoi
   await expectLines(club, 15_000, [ben, saved]);
 });
 
-test.each(['browser', '1.0.0-rc.2'] as const)(
+test.each(['browser', 'previous'] as const)(
   'P55 a side is told of a split whose other voter it has made a reader (%s)',
   async (platform) => {
     const { club, ann, ben, cy, di } = await gather('browser', platform);

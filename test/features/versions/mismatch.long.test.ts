@@ -1,4 +1,4 @@
-/** Pages whose releases cannot share a group, with the real code of 1.0.0-rc.1 and a simulated later release. */
+/** Pages whose releases cannot share a group, with the real code of 1.0.0-rc.2 and a simulated later release. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -24,7 +24,7 @@ let runner: SeedRunner<Run>;
 let sources: Run['sources'];
 beforeAll(async () => {
   sources = {
-    'rc.1': await bundleReleased(join(unpackModules('03f91977'), 'index.js')),
+    'rc.2': await bundleReleased(join(unpackModules('fbf8df9a'), 'index.js')),
     future: await bundleAt(wireMinor + 2),
     past: await bundleAt(oldestMinor - 1),
   };

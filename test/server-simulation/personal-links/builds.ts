@@ -2,6 +2,7 @@
 import { joinByInvite } from '../../../src/host/public-api.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { defineMachine } from '../../../src/machine/define/reducer.ts';
+import { unsealed } from '../../released/unsealed.ts';
 import { currentLibrary, type Library } from '../browser.ts';
 import { checkReading, type Reading, takeReading } from '../model/readings.ts';
 import type { Report } from '../report.ts';
@@ -18,9 +19,12 @@ export interface Build extends Library {
   readonly defineMachine: typeof defineMachine;
 }
 
-/** The previous release needs `pinned` for these rules. Until the seal, they run in the simulation's own time zone. */
-export const machineOf = (build: Build, report: Report): MachineDefinition<readonly Note[], string, null> =>
-  build.defineMachine({
+/**
+ * Pages of the previous release never ask for the seal here, so their group is like one that an earlier release has
+ * stored. Until the seal, the rules need `pinned`, and run in the simulation's own time zone.
+ */
+export function machineOf(build: Build, report: Report): MachineDefinition<readonly Note[], string, null> {
+  const machine = build.defineMachine({
     name: 'notes',
     initial: [] as readonly Note[],
     may: 'editor',
@@ -31,6 +35,8 @@ export const machineOf = (build: Build, report: Report): MachineDefinition<reado
       return { state: [...notes, { text, author: context.author.id, reading }], result: null };
     },
   });
+  return build === currentBuild ? machine : unsealed(machine);
+}
 
 export const currentBuild: Build = { ...currentLibrary, joinByInvite, defineMachine };
 

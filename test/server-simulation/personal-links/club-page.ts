@@ -1,7 +1,4 @@
-/**
- * A tab of the plan `personal-links`, and the user who sits at it. Like the templates, it reopens after a recovery, and
- * loads today's build when the previous release halts.
- */
+/** A tab of the plan `personal-links`, and the user who sits at it. Like the templates, it reopens after a recovery. */
 import type { RaftError } from '../../../src/errors.ts';
 import type { Group } from '../../../src/group/group.ts';
 import type { ConfirmLink } from '../../../src/group/personal-links.ts';
@@ -95,14 +92,6 @@ export class ClubPage {
     else this.#open(enter);
   }
 
-  /** Returns whether the error is the halt of the previous release at a seal, which an update ends. */
-  #updatesAfter({ code }: RaftError, tab: Tab): boolean {
-    if (code !== 'UPGRADE_REQUIRED' || this.build === currentBuild) return false;
-    this.init.report.count('released page halted');
-    tab.process.after(200, () => this.#tab === tab && this.update());
-    return true;
-  }
-
   #open(enter: (host: Host) => Promise<ClubGroup>): void {
     this.#enter = enter;
     if (this.#tab === null) this.conflicts = [];
@@ -114,7 +103,7 @@ export class ClubPage {
         const group = await enter(tab.host ?? (await tab.openHost()));
         if (this.#tab === tab) this.#watch(group, tab);
       } catch (error) {
-        if (this.#tab !== tab || this.#updatesAfter(error as RaftError, tab)) return;
+        if (this.#tab !== tab) return;
         this.failure = error as RaftError;
         this.#tell(`cannot open: ${this.failure.code} ${this.failure.message}`);
       }
@@ -128,8 +117,7 @@ export class ClubPage {
       if (this.group !== group) return;
       const { me } = group;
       const { halted } = group.status().member;
-      if (halted !== null && !this.#updatesAfter(halted, tab))
-        this.init.report.fail('no-silent-failure', `${this.name} halts: ${halted.message}`);
+      if (halted !== null) this.init.report.fail('no-silent-failure', `${this.name} halts: ${halted.message}`);
       if (group.status().unusedInvite) this.init.report.fail('no-silent-failure', `${this.name} calls its link unused`);
       if (me && this.user.id !== null && me.id !== this.user.id)
         this.init.report.fail('rights', `${this.name} acts as ${me.id} instead of ${this.user.name}`);
@@ -158,10 +146,9 @@ export class ClubPage {
       this.#interrupted.add(repeat);
       if (this.#isUpdating) return;
       const end = (): boolean => this.#interrupted.delete(repeat);
-      const isHalt = (error: RaftError): boolean => error.code === 'UPGRADE_REQUIRED' || this.#isUpdating;
       this.#run(action).then(
         (result) => end() && resolve(result),
-        (error: unknown) => !isHalt(error as RaftError) && end() && reject(error as RaftError),
+        (error: unknown) => !this.#isUpdating && end() && reject(error as RaftError),
       );
     });
   }

@@ -23,7 +23,7 @@ export class Club {
   readonly scheduler: Scheduler = new Scheduler();
   readonly report: Report = new Report(() => this.scheduler.now);
   readonly register: Register;
-  /** The build that creates the group. A group of today's release is sealed, and no earlier release can join it. */
+  /** The build that creates the group. A group of today's release is sealed at once. */
   readonly firstBuild: Build;
   readonly dice: Dice;
   readonly releasedBuild: Build;
@@ -57,7 +57,7 @@ export class Club {
     return [...this.pages].filter(({ isLoaded }) => isLoaded);
   }
 
-  /** Whether a page that is online has applied the fence, at which the previous release halts. */
+  /** Whether a page that is online has applied the fence. */
   get isFenced(): boolean {
     return this.online.some(
       ({ build, group }) =>

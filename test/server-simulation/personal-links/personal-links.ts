@@ -14,8 +14,8 @@ export async function playPersonalLinks(club: Club): Promise<void> {
   await server?.untilServing();
   await admit(club, firstBuild);
   await admit(club, firstBuild);
-  if (firstBuild !== currentBuild) {
-    // The second user's page keeps the group unsealed, for as long as it votes or is connected.
+  // The group stays unsealed until its owner's page is updated.
+  if (firstBuild !== currentBuild && dice.chance(0.5)) {
     club.owner.update();
     await saveLink(club, club.owner);
   }

@@ -6,7 +6,6 @@ import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { postgres } from '../../../src/server/index.ts';
 import { released } from '../../released/released-code.ts';
 import { type SignedNote, signedNotesBy } from '../../released/server-groups.ts';
-import { unsealed } from '../../released/unsealed.ts';
 import { temporaryFolder } from '../hosting/fixture.ts';
 import { mount, type Mounted, polling } from '../mounted.ts';
 import { board, newBrowser, type Notes, signIn, stopsWith, withAccounts } from '../namespaces/account-fixture.ts';
@@ -131,7 +130,7 @@ test('P41 waits for a change feed, which loses no command', async () => {
 
 test('P40 pages of the previous release apply the erasure, and restore its snapshot', async () => {
   const { flotilla } = await mount(withAccounts);
-  const backend = await flotilla.open({ ...board, machine: unsealed(signedNotesBy(defineMachine)) });
+  const backend = await flotilla.open({ ...board, machine: signedNotesBy(defineMachine) });
   const open = async (name: string) => {
     const options = {
       server: flotilla.address(board.name),

@@ -18,7 +18,6 @@ import { temporaryFolder } from '../hosting/fixture.ts';
 import { visitor } from '../../cli/server-process.ts';
 import { released } from '../../released/released-code.ts';
 import { notesBy } from '../../released/server-groups.ts';
-import { unsealed } from '../../released/unsealed.ts';
 import { certificateOfOne } from '../../signaling-server/certificates.ts';
 import { board, hasRole, newBrowser, stopsWith, withAccounts } from '../namespaces/account-fixture.ts';
 import { poolFor, usePostgres } from '../stores/postgres/fixture.ts';
@@ -142,7 +141,7 @@ describe.skipIf(!hasPostgres)('routing', () => {
   test.each(['', name])('released pages use the namespace "%s" through another process', async (which) => {
     const deployment = await Deployment.open(database());
     const owner = await deployment.start();
-    const notes = unsealed(notesBy(defineMachine));
+    const notes = notesBy(defineMachine);
     const creator = await (await visitor()).create(notes, signalingOf(owner.flotilla.address(which)));
     await expect.poll(() => creator.status().member.role).toBe('follower');
     const other = await deployment.start();

@@ -6,7 +6,6 @@ import type { Account, ServerOptions } from '../../../src/server/index.ts';
 import { NodeServer } from '../../../src/server/node/node-server.ts';
 import { released } from '../../released/released-code.ts';
 import { signedNotesBy } from '../../released/server-groups.ts';
-import { unsealed } from '../../released/unsealed.ts';
 import { temporaryFolder } from '../hosting/fixture.ts';
 import { mount, polling } from '../mounted.ts';
 import { board, hasRole, type Notes, signIn, stopsWith, withAccounts } from './account-fixture.ts';
@@ -20,8 +19,7 @@ const ofAnn = { name: board.name, user: 'ann' };
 async function afterAnn(release: keyof typeof builds) {
   const build = builds[release];
   const { flotilla } = await mount(withAccounts);
-  const machine = release === 'released' ? unsealed(signedNotesBy(defineMachine)) : board.machine;
-  const backend = await flotilla.open({ ...board, machine });
+  const backend = await flotilla.open(board);
   const database = await build.LevelDatabase.open(temporaryFolder());
   onTestFinished(() => database.close());
   const options = { machine: signedNotesBy(build.defineMachine), server: flotilla.address(board.name), database };

@@ -9,7 +9,6 @@ import { list } from '../../host/tabs.ts';
 import { extract } from '../../released/archives.ts';
 import { released } from '../../released/released-code.ts';
 import { signedNotesBy } from '../../released/server-groups.ts';
-import { unsealed } from '../../released/unsealed.ts';
 import { temporaryFolder } from '../hosting/fixture.ts';
 import { createInPage, mount, type Mounted, polling } from '../mounted.ts';
 import { poolFor } from '../stores/postgres/fixture.ts';
@@ -98,7 +97,7 @@ test.skipIf(!hasPostgres)(
     onTestFinished(() => cluster.remove());
     const options = { ...withAccounts, store: postgres(poolFor(cluster.url())) };
     let server = await mount(options);
-    const { id, invite } = await server.flotilla.open({ ...board, machine: unsealed(signedNotesBy(defineMachine)) });
+    const { id, invite } = await server.flotilla.open({ ...board, machine: signedNotesBy(defineMachine) });
     const ofReader = { database: await newBrowser() };
     (await signIn(server, 'reader:rita', ofReader)).close();
     const database = await released.LevelDatabase.open(temporaryFolder());

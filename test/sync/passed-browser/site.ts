@@ -6,7 +6,6 @@ import type { SyncTracker } from '../../../src/sync/types.ts';
 import { Dice } from '../../../toolkit/world/dice.ts';
 import { type Scheduler, SimProcess } from '../../../toolkit/world/scheduler.ts';
 import { type RecordedDatabase, restoreDatabases } from '../../released/recorded-databases.ts';
-import { unsealed } from '../../released/unsealed.ts';
 import { noSizeLimit } from '../../server-simulation/plan.ts';
 import { Report } from '../../server-simulation/report.ts';
 import { SimServer } from '../../server-simulation/server.ts';
@@ -53,8 +52,6 @@ export type Browsers = Readonly<Record<'ann' | 'ben' | 'cy', BrowserProfile>>;
 
 export class Site {
   readonly scheduler: Scheduler;
-  /** Whether the group stays unsealed, so that released pages can run in it. */
-  isShared = false;
   readonly #server: SimServer;
   readonly #pages: Pages;
 
@@ -106,7 +103,7 @@ export class Site {
     };
     return run(async (library) => {
       const list = listOf(library.defineMachine);
-      const options = { machine: this.isShared ? unsealed(list) : list, server: this.#server.address, outbox: true };
+      const options = { machine: list, server: this.#server.address, outbox: true };
       const group = await (invite === undefined
         ? library.createGroup(options)
         : library.joinGroup({ ...options, invite, confirmLink: () => true }));

@@ -13,7 +13,6 @@ async function linkOf(tab: Tab): Promise<string> {
 }
 
 async function meet(site: Site, build: Build) {
-  site.isShared ||= build === 'released';
   const ann = await site.visit(site.browser('ann'));
   const { invite } = ann.group;
   const ben = await site.visit(site.browser('ben'), invite);
@@ -134,7 +133,6 @@ export const stories: Readonly<Record<string, (site: Site, build: Build) => Prom
   },
 
   async 'a released page restores her outbox and her draft'(site, build) {
-    site.isShared = true;
     const { ann, cy, cysId, invite } = await meet(site, build);
     cy.browser.computer.offlineUntil = site.scheduler.now + 5000;
     await cy.run(() => cy.sync.submit({ op: 'add', text: 'queued' }));
@@ -147,7 +145,6 @@ export const stories: Readonly<Record<string, (site: Site, build: Build) => Prom
   },
 
   async 'a released page lists her kept change, and does not delete it'(site, build) {
-    site.isShared = true;
     const { ann, cy, invite } = await meet(site, build);
     cy.browser.computer.offlineUntil = site.scheduler.now + 5000;
     await cy.run(() => cy.sync.submit({ op: 'add', text: 'late' }));

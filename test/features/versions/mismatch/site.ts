@@ -22,7 +22,7 @@ export class Site implements TabSite {
   server: PlainSignaling | SimServer;
   /** What `checkForUpdate` finds. */
   otherBuild: string | false = false;
-  /** Whether the group stays unsealed, so that a page of rc.1 can run on a store that today's code has written. */
+  /** Whether the group stays unsealed, so that a page of rc.2 can run on a store that today's code has written. */
   isShared = false;
   readonly #network: Network;
 

@@ -29,9 +29,9 @@ async function agree(site: Site, texts: string, ...tabs: Tab[]): Promise<void> {
   for (const tab of tabs) await site.until(tab, () => !tab.shows(anyMismatch));
 }
 
-/** Ann's page of rc.1 continues alone, and Ben's has reloaded into today's code. */
+/** Ann's page of rc.2 continues alone, and Ben's has reloaded into today's code. */
 async function halfUpdated(site: Site): Promise<readonly [Tab, Tab]> {
-  const [ann, before] = await pair(site, 'rc.1');
+  const [ann, before] = await pair(site, 'rc.2');
   const ben = before.restart('today');
   await site.until(ben, () => ben.isOpen && ben.cause === 'peer-outdated', 10_000);
   return [ann, ben];
@@ -50,7 +50,7 @@ async function meetInRoom(site: Site, first: Build, second: Build): Promise<void
   assert.equal(tabs[0]?.group.id, tabs[1]?.group.id);
 }
 
-/** A hosted group whose only voter is Ann, while she goes back to rc.1. Ben's page cannot reach hers. */
+/** A hosted group whose only voter is Ann, while she goes back to rc.2. Ben's page cannot reach hers. */
 async function hostedWithOldVoter(site: Site) {
   site.isShared = true;
   const server = await site.host(false);
@@ -64,7 +64,7 @@ async function hostedWithOldVoter(site: Site) {
   // A server that shuts down hands the group over.
   server.run?.terminate();
   await site.until(before, () => before.group.status().member.role === 'leader' && voters(before) === 1);
-  const ann = before.restart('rc.1');
+  const ann = before.restart('rc.2');
   await site.until(ann, () => ann.isOpen);
   await ann.add('b');
   await server.untilServing();
@@ -88,25 +88,25 @@ export const stories: Stories = {
     await ann.close();
     await site.until(ben, () => ben.cause === 'no-quorum' && ben.shows(recovery), 5000);
     assert.doesNotMatch(ben.words, anyMismatch);
-    ann.restart('rc.1');
+    ann.restart('rc.2');
     await site.until(ben, () => ben.shows(mustReload) && !ben.shows(recovery), 10_000);
   },
 
   async 'a refused page still learns of a recovery'(site) {
-    const [ann, before] = await pair(site, 'rc.1');
+    const [ann, before] = await pair(site, 'rc.2');
     ann.process.exit();
     const ben = before.restart('today');
     await site.until(ben, () => ben.cause === 'no-quorum');
     await ben.run((group) => group.recover({ acceptDataLoss: true }));
     const recovered = ben.restart('today');
     await site.until(recovered, () => recovered.isOpen);
-    const returned = ann.restart('rc.1');
+    const returned = ann.restart('rc.2');
     await site.until(returned, () => returned.isOpen && returned.group.status().stopped?.code === 'RECOVERED');
   },
 
   async 'a page that works says that another must reload, and its changes count as saved'(site) {
     const ann = await site.open('today');
-    const ben = site.load('rc.1', { invite: ann.group.invite });
+    const ben = site.load('rc.2', { invite: ann.group.invite });
     await site.until(ann, () => ann.shows(mustReload));
     await ann.add('a');
     await site.until(ann, () => ann.state === 'saved');
@@ -122,7 +122,7 @@ export const stories: Stories = {
     const readers = [await site.open('today', { invite }), await site.open('today', { invite })];
     await site.scheduler.sleep(2000);
     ann.process.exit();
-    readers[0]?.restart('rc.1');
+    readers[0]?.restart('rc.2');
     readers[1]?.restart('future');
     await site.scheduler.sleep(60_000);
     const { refusals } = await ben.run((group) => group.diagnose());
@@ -168,8 +168,8 @@ export const stories: Stories = {
     await site.until(ben, () => ben.cause === 'page-outdated' && ben.shows(needsUpdate), 10_000);
   },
 
-  'a new page creates no second group in the room of an old one': (site) => meetInRoom(site, 'rc.1', 'today'),
-  'an old page creates no second group in the room of a new one': (site) => meetInRoom(site, 'today', 'rc.1'),
+  'a new page creates no second group in the room of an old one': (site) => meetInRoom(site, 'rc.2', 'today'),
+  'an old page creates no second group in the room of a new one': (site) => meetInRoom(site, 'today', 'rc.2'),
 
   async 'an old page creates no second group in a room that only the server has'(site) {
     const server = await site.host();
@@ -178,7 +178,7 @@ export const stories: Stories = {
     await site.until(ann, () => ann.group.status().server?.isHosted === true);
     await ann.close();
     await site.scheduler.sleep(30_000);
-    const ben = site.load('rc.1', { room: 'kitchen' });
+    const ben = site.load('rc.2', { room: 'kitchen' });
     await site.stays(ben, () => !ben.isOpen);
     assert.equal(server.groups.length, 1);
     assert.match(logOf(server), /too old, and are refused/);
@@ -249,7 +249,7 @@ export const stories: Stories = {
     server.replaceDisk();
     await server.restoreOffline();
     await server.untilServing();
-    const ann = before.restart('rc.1');
+    const ann = before.restart('rc.2');
     await site.until(ann, () => logOf(server).includes('too old, and are refused'));
     await site.stays(ann, () => !server.journal.some((line) => line.includes('has recovered')));
     const updated = ann.restart('today');
@@ -258,7 +258,7 @@ export const stories: Stories = {
   },
 
   async 'a new tab takes the store from an old one, whose queued commands arrive when it closes'(site) {
-    const old = await site.open('rc.1');
+    const old = await site.open('rc.2');
     await old.add('a');
     const tab = site.load('today', { invite: old.group.invite }, old.browser);
     await site.until(tab, () => tab.isOpen && tab.group.status().quorum.reached, 3000);
@@ -274,7 +274,7 @@ export const stories: Stories = {
   async 'a waiting tab takes the store that passes to an old tab, and leaves it to a new one'(site) {
     const first = await site.open('today');
     const visit = { invite: first.group.invite };
-    site.load('rc.1', visit, first.browser);
+    site.load('rc.2', visit, first.browser);
     await site.scheduler.sleep(2000);
     const second = await site.open('today', visit, first.browser);
     const { memberId } = first.group;
@@ -286,7 +286,7 @@ export const stories: Stories = {
 
   async 'an old secondary tab hides no recovery'(site) {
     const [ann, ben] = await pair(site, 'today');
-    site.load('rc.1', { invite: ann.group.invite }, ben.browser);
+    site.load('rc.2', { invite: ann.group.invite }, ben.browser);
     await site.until(ben, () => ben.shows(mustReload));
     ann.process.exit();
     await site.until(ben, () => ben.cause === 'no-quorum' && ben.shows(recovery));
@@ -304,7 +304,7 @@ export const stories: Stories = {
 export const storiesWithoutRoles: Stories = {
   async 'a page that waits in the room of an old one offers its group after that has left'(site) {
     const visit = { room: 'kitchen' };
-    const ann = await site.open('rc.1', visit);
+    const ann = await site.open('rc.2', visit);
     await ann.add('a');
     const ben = site.load('today', visit);
     await site.until(ben, () => ben.cause === 'peer-outdated');

@@ -16,9 +16,9 @@ import type * as page from './page.ts';
 
 /**
  * `future` is today's code two wire versions later, which refuses today's. `past` is today's code with a version that
- * today's refuses. Unlike rc.1, it can tell its user.
+ * today's refuses. Unlike rc.2, it can tell its user.
  */
-export type Build = 'today' | 'rc.1' | 'future' | 'past';
+export type Build = 'today' | 'rc.2' | 'future' | 'past';
 export type Pages = Readonly<Record<Build, PageBundle<typeof page>>>;
 
 /** What a tab needs of its site. */

@@ -69,7 +69,7 @@ export class LinkChecks {
     else for (const each of world.tabsOf(browser)) each.crash();
     for (const other of world.browsers) if (other !== browser && world.tabsOf(other).length === 0) world.openTab(other);
 
-    const visit = world.openTab(world.newBrowser(world.judged), { link: link.fragment, isPatient: true });
+    const visit = world.openTab(world.newBrowser('today'), { link: link.fragment, isPatient: true });
     await this.#reunion.attend(() => !visit.isOpening || visit.questions.length > 0, patienceMs);
     const wasGreeted = visit.questions.length > 0;
     if (wasGreeted && (await this.#admits(visit, link, 3000))) return visit;
@@ -134,7 +134,7 @@ export class LinkChecks {
       if (confirmed.some((each) => isListed(tab, each))) continue;
       journal.count('check: an ended link');
       if (link.isKnownEnded) continue;
-      const visit = world.openTab(world.newBrowser(world.judged), { link: link.fragment, isPatient: true });
+      const visit = world.openTab(world.newBrowser('today'), { link: link.fragment, isPatient: true });
       if (!(await this.#admits(visit, link, patienceMs)))
         journal.fail('ended link not reported', `${link.name} in ${tab.describe()}`);
       this.#people.lose(visit.browser);

@@ -1,4 +1,4 @@
-/** What the club's pages use of the library. The releases since 1.0.0-rc.1 have the same exports. */
+/** What the club's pages use of the library. The previous release has the same exports. */
 export {
   createGroup,
   defineMachine,

@@ -177,9 +177,8 @@ export class People {
     const { browser } = tab;
     if (id === null || (forgetUser && !tab.isJudged)) return false;
     const witnesses = discard ? [] : this.#connectedTo(tab);
-    // 1.0.0-rc.1 has no such option. Its sign-out is held to that promise only to test the check.
     const isToday = tab.build === 'today';
-    const options = forgetUser && isToday ? { forgetUser, discard } : { id, discard, ...(isToday && { keepUser }) };
+    const options = forgetUser ? { forgetUser, discard } : { id, discard, ...(isToday && { keepUser }) };
     journal.tell(`${tab.name} signs out with ${JSON.stringify({ forgetUser, keepUser, discard })}`);
     const error = await tab.run(({ signOut }) =>
       signOut(options).then(

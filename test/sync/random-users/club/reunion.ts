@@ -88,8 +88,6 @@ export class Reunion {
       if (isDone()) return true;
       for (const tab of this.#members) {
         if (tab.failure !== null) tab.open();
-        // A released page that has halted at a seal would otherwise reload the same code for ever.
-        if (!tab.isJudged && tab.button(/^Reload/)) this.#world.deploy();
         await people.press(tab, /^(Open again|Reload)/, 0);
         await tab.act(({ group, sync }) => group.optimistic.isOpen || sync.submit({ op: 'open' }, { quiet: true }));
         await people.send(tab);

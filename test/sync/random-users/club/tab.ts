@@ -59,7 +59,6 @@ interface Surroundings {
   readonly journal: Journal<FaultKind>;
   readonly authors: Authors;
   readonly links: SavedLinks;
-  readonly judged: Build;
   id: GroupId | null;
   openTab(browser: Browser, visit: Visit): Tab;
 }
@@ -110,7 +109,7 @@ export class Tab implements PageView {
   }
 
   get isJudged(): boolean {
-    return this.build === this.#world.judged;
+    return this.build === 'today';
   }
 
   get isOpening(): boolean {

@@ -31,28 +31,25 @@ export class World {
   readonly journal: Journal<FaultKind>;
   readonly authors: Authors;
   readonly links: SavedLinks;
-  /** The build whose pages the checks judge. */
-  readonly judged: Build;
   /** Null until the first page has created the group. */
   id: GroupId | null = null;
   readonly #browsers: Browser[] = [];
   readonly #tabs: Tab[] = [];
   #isDeployed: boolean;
 
-  constructor(scheduler: Scheduler, seed: number, pages: Pages, isOnRelease: boolean) {
+  constructor(scheduler: Scheduler, seed: number, pages: Pages) {
     const dice = new Dice(seed, 2);
     const network = new Network(scheduler, new Dice(seed, 1));
     this.scheduler = scheduler;
     this.pages = pages;
     this.dice = dice;
     this.settings = {
-      // The server runs today's code, which refuses 1.0.0-rc.1.
-      hasServer: seed % 4 === 0 && !isOnRelease,
+      hasServer: seed % 4 === 0,
       isMixed: seed % 5 === 0,
       offerLinks: dice.chance(0.5),
       opening: {
         // Pages of an earlier release keep no change without the option.
-        outbox: seed % 5 === 0 || isOnRelease || undefined,
+        outbox: seed % 5 === 0 || undefined,
         earlyCommit: dice.chance(0.8) ? undefined : false,
         snapshots: {
           newcomersSkipLog: dice.chance(0.6),
@@ -65,7 +62,6 @@ export class World {
     this.journal = new Journal(scheduler);
     this.authors = new Authors(this.journal);
     this.links = new SavedLinks(this.journal);
-    this.judged = isOnRelease ? 'released' : 'today';
     this.#isDeployed = !this.settings.isMixed;
   }
 
@@ -86,10 +82,10 @@ export class World {
   deploy(): void {
     this.journal.tell("the site deploys today's code");
     this.#isDeployed = true;
-    for (const browser of this.#browsers) browser.build = this.judged;
+    for (const browser of this.#browsers) browser.build = 'today';
   }
 
-  newBrowser(build: Build = this.#isDeployed || this.dice.chance(0.5) ? this.judged : 'released'): Browser {
+  newBrowser(build: Build = this.#isDeployed || this.dice.chance(0.5) ? 'today' : 'released'): Browser {
     const browser = new Browser(String.fromCodePoint(65 + this.#browsers.length), build);
     browser.computer.latencyMs = this.dice.between(2, 40);
     this.#browsers.push(browser);

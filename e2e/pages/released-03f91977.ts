@@ -1,6 +1,0 @@
-/** The same as `library.html`, with the library of release 1.0.0-rc.1. */
-import * as flotilla from 'virtual:released/03f91977';
-import { listBy } from '../machine.ts';
-import { offer } from './offer.ts';
-
-offer(flotilla, listBy(flotilla.defineMachine));
