@@ -45,6 +45,8 @@ await startVitest(
     runner: 'scripts/guards/guard-runner.ts',
     maxWorkers: 1,
     isolate: false,
+    // The cache would return the sources as an earlier run has instrumented them, for another area.
+    fsModuleCache: false,
     silent: true,
     reporters: ['dot'],
     // A test that a mutant has failed can leave rejected promises behind.
