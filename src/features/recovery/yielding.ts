@@ -104,13 +104,13 @@ export class Yielding implements GroupFeature {
   #requireTarget(isOnlyIfAsked: boolean): Target {
     this.#context.replicas.checkOpen();
     const { survivor, split } = this.#sides.splits;
-    const target = isOnlyIfAsked && survivor === null ? null : this.#choice.target();
-    // The side that this host is joining may itself have to yield to a third one.
-    if (target !== null && (survivor !== null || this.#pending?.step !== 'switched')) return target;
     if (isOnlyIfAsked && survivor === null) {
       const why = split === null ? 'the group is not split' : 'this side survives the split, so the other must yield';
       throw new RaftError('NOT_RECOVERABLE', `${why}: check \`group.split\` first`);
     }
+    const target = this.#choice.target();
+    // The side that this host is joining may itself have to yield to a third one.
+    if (target !== null && (survivor !== null || this.#pending?.step !== 'switched')) return target;
     const message =
       'no other side is known, a server hosts this one, or it has yielded: check `group.yieldState` first';
     throw new RaftError('NOT_RECOVERABLE', message);
