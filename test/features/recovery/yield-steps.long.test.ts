@@ -235,8 +235,9 @@ describe('M25 the side of a yield', () => {
 describe('M25 a decision that waits', () => {
   test('ends with its split, and does not apply to a later one', async () => {
     const ann = await waiting();
-    await ann.hearOf({ host: zoe, generation: ann.ours, isFixed: false });
+    ann.parts.splits.meet({ host: zoe, generation: ann.ours, isFixed: false });
     expect(ann.group.yieldState).toBeNull();
+    await ann.settle();
     await ann.hearOf(rival(zoe, 'y'));
     await ann.meet(zoe, generation('y'));
     expect([ann.stop, ann.group.yieldState]).toEqual([undefined, 'possible']);
@@ -268,6 +269,36 @@ describe('M25 a decision that waits', () => {
     await ann.meet(zoe, generation('z'));
     await ann.call(ann.group.yieldSide());
     expect([ann.record.yielding?.step, ben.record.yielding?.step]).toEqual(['switched', 'switched']);
+  });
+
+  test('is not taken with a stale store, which has no vote', async () => {
+    const ann = await alone();
+    (await learnerOf(ann)).user.leave();
+    await ann.user.database.updateGroup(ann.group.id, { isCopy: true });
+    await ann.reopen();
+    await ann.hearOf(rival(zoe, 'z'));
+    await ann.call(ann.group.yieldSide());
+    expect(ann.record.yielding?.step).toBe('switched');
+  });
+
+  test.each([
+    ['isEmpty', true],
+    ['savedCommit', Infinity],
+  ] as const)('is taken while the configuration is not known (%s)', async (name, value) => {
+    const ann = await alone();
+    await ann.hearOf(rival(zoe, 'z'));
+    vi.spyOn(ann.group.control.replica().member, name, 'get').mockReturnValue(value);
+    await ann.call(ann.group.yieldSide());
+    expect(ann.record.yielding?.step).toBe('waiting');
+  });
+
+  test('is taken again with a new invite, if the side that has refused is offline', async () => {
+    const ann = await waiting();
+    await ann.meet(zoe, generation('z'));
+    await ann.reopen();
+    await ann.refuse();
+    await ann.openInvite('new');
+    expect(ann.record).toMatchObject({ generation: ann.ours, yielding: { step: 'waiting', invite: 'new' } });
   });
 
   test('ignores an exclusion, an invite, and the hosts of its own generation', async () => {
@@ -337,6 +368,29 @@ describe('M25 after a switch', () => {
     await ann.refuse();
     await ann.openInvite('first');
     expect([ann.stop, ann.record.yielding?.refusedInvites]).toEqual([undefined, ['first']]);
+  });
+
+  test('it recognizes the generation that it has left for a later one', async () => {
+    const ann = await alone();
+    const sighting = { host: zoe, generation: [...ann.ours, ...generation('z')], isRejected: true, isDismissed: false };
+    ann.parts.knownSides.hearOf({
+      ...sighting,
+      seenFrom: ann.ours[0]?.id ?? null,
+      version: 0,
+      members: [ann.group.memberId],
+    });
+    await ann.yieldSide();
+    expect(await ann.meet(max, ann.ours)).toBe(true);
+  });
+
+  test('a cancellation fails if the other side admits it during the call', async () => {
+    const ann = await switched();
+    const { database } = ann.user;
+    const before = ann.record;
+    await database.updateGroup(ann.group.id, { yielding: undefined });
+    vi.spyOn(database, 'group').mockResolvedValueOnce(before);
+    expect(await ann.call(ann.group.cancelYield())).toMatchObject(notRecoverable('is not waiting'));
+    expect(ann.record.generation).toEqual(generation('z'));
   });
 
   test('a cancellation leaves a store stale that was stale before', async () => {

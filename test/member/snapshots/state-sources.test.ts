@@ -68,7 +68,6 @@ function peerState(...peers: readonly Peer[]) {
       isAlwaysOn: (id: NodeId) => peerOf(id).isServer === true,
       isOutdated: (id: NodeId) => peerOf(id).isOutdated === true,
       isConnected: () => true,
-      unsealable: [],
     },
     sources: (timeouts: number) => ids.filter((id) => timeouts > 0 || peerOf(id).isPreferred),
     silenceTicks: 4,
