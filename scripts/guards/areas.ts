@@ -315,7 +315,7 @@ export const areas: Readonly<Record<string, Area>> = {
   yielding: {
     sources: within('src/features/recovery', 'yielding.ts', 'side-choice.ts'),
     tests: [
-      ...within('test/features/recovery', 'yielding', 'split.long'),
+      ...within('test/features/recovery', 'yield-steps', 'yielding'),
       ...within('test/features/access-control', 'giving-up', 'refused-recovery'),
     ],
   },
@@ -324,13 +324,11 @@ export const areas: Readonly<Record<string, Area>> = {
       ...within('src/member/snapshots', 'newcomers.ts', 'state-sources.ts'),
       'src/machine/snapshot/withheld-outcomes.ts',
     ],
-    tests: within(
-      'test',
-      'member/snapshots/newcomer',
-      'member/snapshots/state-sources',
-      'host/newcomers',
-      'machine/withheld',
-    ),
+    tests: within('test/member/snapshots', 'newcomers', 'state-sources', 'withheld-outcomes'),
+  },
+  seal: {
+    sources: within('src/member/commands', 'seal-requests.ts', 'command-appender.ts'),
+    tests: within('test', 'member/commands/seal-requests', 'host/seals'),
   },
   'hosting-limits': {
     sources: within('src/server/hosting/groups', 'memory-budget.ts', 'session-exemption.ts', 'size-limit.ts'),
