@@ -173,7 +173,7 @@ export class SealRequests {
     // A group without entries counts as empty. With access control it has some, and no owner may be online later.
     if (isAwaited)
       return proposals.pending > 0 || signing.isActive || hasDue() ? { version: running, isForUpgrade: false } : null;
-    const { isFenced, unused } = machine.sealing;
+    const { isFenced } = machine.sealing;
     const upgrade = proposals.upgrades.first(running);
     if (upgrade !== undefined) {
       const needsFence = !isFenced && machine.stateError === null && this.#upgradeRefusal === null;
@@ -181,7 +181,7 @@ export class SealRequests {
     }
     this.#upgradeRefusal = null;
     // Code that lacks the running version does not know its options.
-    if (unused !== null || machine.definition.forProposals(running).version !== running) return null;
+    if (machine.definition.forProposals(running).version !== running) return null;
     return { version: isFenced ? running : whenHarmless, isForUpgrade: false };
   }
 
