@@ -4,6 +4,8 @@
  */
 import { describe, expect, test, vi } from 'vitest';
 import { GroupGenerations } from '../../../src/features/recovery/group-generations.ts';
+import type { SideWatch } from '../../../src/features/recovery/recovery-steps.ts';
+import { Yielding } from '../../../src/features/recovery/yielding.ts';
 import { contextOf } from '../../../src/host/feature-context.ts';
 import type { Generation } from '../../../src/identity/group-generation.ts';
 import type { DecodedInvite } from '../../../src/identity/invite.ts';
@@ -418,4 +420,41 @@ test('M25 a command that is on its way to the outbox is stored before the yield 
   ben.group.propose('late').catch(() => undefined);
   await ben.yieldSide();
   expect(ben.group.pending.map(({ command }) => command)).toEqual(['late']);
+});
+
+test('M25 a secondary tab takes over the store before it yields', async () => {
+  const ann = await alone();
+  const tab = await ann.openTab();
+  partsOf(tab).splits.meet(rival(zoe, 'z'));
+  await ann.call(tab.yieldSide());
+  expect(await ann.call(ann.group.propose('after the yield'))).toMatchObject({ code: 'RECOVERED' });
+});
+
+describe('with access control', () => {
+  /** Yields under a policy that trusts the other side, which is offline. */
+  async function yieldUnder({ group, parts, world }: Page, hasEndedLink = false): Promise<{ retained: number }> {
+    const retainLost = vi.fn(() => () => Promise.resolve());
+    const recovery = { retainLost, distrusts: () => false, hasEndedLinkOf: () => Promise.resolve(hasEndedLink) };
+    const watch = { recovery, otherSides: { browsers: [] } } as unknown as SideWatch;
+    await world.tabs.outcome(new Yielding(contextOf(group), parts, watch, null).begin(false));
+    return { retained: retainLost.mock.calls.length };
+  }
+
+  test.each([
+    { ids: 'z', waits: false, retained: 1 },
+    { ids: 'z', waits: true, retained: 0 },
+    { ids: '!', waits: false, retained: 0 },
+  ])('P56 restrictions are retained only at a switch to the survivor: %o', async ({ ids, waits, retained }) => {
+    const ann = await alone();
+    if (waits) await learnerOf(ann);
+    await ann.hearOf(rival(zoe, ids));
+    expect(await yieldUnder(ann)).toEqual({ retained });
+  });
+
+  test('P49 an ended link keeps nobody from joining a side that does not survive', async () => {
+    const ann = await alone();
+    await ann.hearOf(rival(zoe, '!'));
+    await yieldUnder(ann, true);
+    expect(ann.record.generation).toEqual(generation('!'));
+  });
 });

@@ -388,3 +388,18 @@ describe('C35 in a group with unsealed commands', () => {
     expect(asker.requests.prepareUpgrade(upgrade)).toBeNull();
   });
 });
+
+test('C35 the leader sets the first version before the fence, and before no later entry', async () => {
+  const tabs = new Tabs();
+  const group = await tabs.opened(tabs.open(0).create(first, signalingUrl, { autopilot: false }));
+  const { raft } = group.control.replica().member.components;
+  async function entriesOf(call: () => Promise<unknown>): Promise<number> {
+    await tabs.outcome(group.barrier());
+    const before = raft.lastIndex;
+    await tabs.outcome(call());
+    return raft.lastIndex - before;
+  }
+  // The version, the fence, the seal and the command.
+  expect(await entriesOf(() => group.propose(null))).toBe(4);
+  expect(await entriesOf(() => group.setMinDurableCopies(0))).toBe(1);
+});
