@@ -83,11 +83,13 @@ export function measurementsBy(library: Library, more: object = {}): Measurement
   });
 }
 
+export type Rules = 'plain' | 'roles' | 'without previous' | 'gained roles';
+
 /** The machine with which each folder was last opened. */
-export const machines = {
+export const machines: Readonly<Record<Rules, (library: Library) => Measurements>> = {
   plain: (library) => measurementsBy(library),
   roles: (library) => measurementsBy(library, { may: 'editor' }),
   'without previous': (library) => measurementsBy(library, { version: 2 }),
   'gained roles': (library) =>
     measurementsBy(library, { version: 2, previous: measurementsBy(library), may: 'editor' }),
-} satisfies Record<string, (library: Library) => Measurements>;
+};

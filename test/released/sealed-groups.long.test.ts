@@ -5,7 +5,7 @@ import { defineMachine, Table } from '../../src/index.ts';
 import { Tabs } from '../host/tabs.ts';
 import { madeBy } from './archives.ts';
 import { openKeyValues } from './key-value-stores.ts';
-import { machines, measured, membersZone, sealedRegion } from './measurements.ts';
+import { machines, measured, membersZone, type Rules, sealedRegion } from './measurements.ts';
 
 type Lines = Group<readonly string[], string, string>;
 
@@ -26,7 +26,7 @@ beforeEach(() => {
   onTestFinished(() => void vi.unstubAllEnvs());
 });
 
-async function restore(folder: string, rules: keyof typeof machines = 'plain') {
+async function restore(folder: string, rules: Rules = 'plain') {
   const made = sealed[folder] ?? expect.fail();
   const tabs = new Tabs();
   for (const number of made.states.keys())
@@ -46,7 +46,7 @@ async function restore(folder: string, rules: keyof typeof machines = 'plain') {
   return { made, tabs, open, openAlone };
 }
 
-const folders = (Object.keys(machines) as (keyof typeof machines)[]).flatMap((rules) =>
+const folders = (Object.keys(machines) as Rules[]).flatMap((rules) =>
   ['log', 'snapshot'].map((form) => [rules, form] as const),
 );
 
@@ -93,4 +93,18 @@ test('an outbox with the commands of `propose` and `submit` is sent once, and in
   expect(await tabs.outcome(settled)).toEqual(waiting);
   await tabs.outcome(leader.barrier());
   expect(leader.state).toEqual(['first', 'second', ...waiting]);
+});
+
+test('a pending yield completes when the survivor returns, and reports the command that it gives up', async () => {
+  const { made, tabs, open } = await restore('yield', 'roles');
+  const { yielder = expect.fail() } = made;
+  const yielding = await open(yielder);
+  expect([yielding.yieldState, yielding.state]).toEqual(['waiting', made.states[yielder]]);
+  const survivor = await open(1 - yielder);
+  await tabs.pass(15_000);
+  expect(yielding.yieldState).toBeNull();
+  await tabs.outcome(yielding.propose('together'));
+  await tabs.outcome(survivor.barrier());
+  for (const group of [yielding, survivor]) expect(group.state).toEqual(['shared', `side ${1 - yielder}`, 'together']);
+  expect(await tabs.outcome(yielding.listCopies())).toMatchObject([{ commands: [`side ${yielder}`] }]);
 });
