@@ -351,7 +351,7 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   'snapshot-sender': {
     sources: ['src/core/snapshot-sender.ts'],
-    tests: within('test', 'core/newcomers', 'core/snapshot', 'host/newcomers-skip-log'),
+    tests: within('test', 'core/snapshot', 'host/newcomers-skip-log'),
   },
   'log-source': {
     sources: ['src/features/recovery/log-source.ts'],

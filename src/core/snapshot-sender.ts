@@ -8,7 +8,7 @@ import type { SnapshotRead } from './effects.ts';
 import type { RaftState } from './raft-state.ts';
 import type { SnapshotReceiver } from './role-state.ts';
 import { SnapshotProgress } from './snapshot-progress.ts';
-import { entryBytes, type Index, type NodeId, type Snapshot } from './types.ts';
+import type { Index, NodeId, Snapshot } from './types.ts';
 
 const noData = new Uint8Array(0);
 
@@ -29,27 +29,8 @@ export function offerSnapshot(replica: RaftState, to: NodeId, progress: Progress
   const { newcomerOffers } = replica;
   if (newcomerOffers.isPreparing(to)) return true;
   const offered = newcomerOffers.take(to);
-  // The stored snapshot gets one attempt, because it may be unreadable.
-  const isFirst = progress.sentSnapshotIndex === 0 && progress.recentlyActive;
   if (offered !== null) startTransfer(replica, to, progress, offered);
-  else if (isFirst && isMostlyMembership(replica)) startTransfer(replica, to, progress, replica.snapshot);
   return progress.transfer !== null;
-}
-
-/**
- * Returns whether the configuration entries that the snapshot covers exceed `maxMembershipBytes`, and outweigh the
- * other entries and the snapshot together. Each repeats the whole configuration. Any other log is worth its
- * download, because it gives a newcomer the history of commands.
- */
-export function isMostlyMembership({ log, snapshot, options }: RaftState): boolean {
-  if (snapshot === null || options.maxMembershipBytes === undefined) return false;
-  let membershipBytes = 0;
-  for (let index = log.startIndex + 1; index <= snapshot.index; index++) {
-    const entry = log.entryAt(index);
-    if (entry?.kind === 'configuration') membershipBytes += entryBytes(entry);
-  }
-  const otherBytes = log.bytesBetween(0, snapshot.index) - membershipBytes;
-  return membershipBytes > Math.max(options.maxMembershipBytes, otherBytes + snapshot.bytes);
 }
 
 function startTransfer(replica: RaftState, to: NodeId, progress: Progress, snapshot: Snapshot | null): void {

@@ -12,7 +12,6 @@ export interface EffectiveOptions {
     readonly intervalMs: number | null;
     readonly trailingEntries: number;
     readonly retain: number;
-    readonly forNewcomers: boolean;
     readonly newcomersSkipLog: boolean;
   };
   /** The size limit for the entries in one message, in bytes. */

@@ -23,7 +23,6 @@ export function effectiveOptions(
       intervalMs: snapshots.intervalTicks === undefined ? null : Math.round(snapshots.intervalTicks * tickMs),
       trailingEntries: options.trailingEntries,
       retain: given.snapshots?.retain ?? 2,
-      forNewcomers: options.maxMembershipBytes !== undefined,
       newcomersSkipLog,
     },
     maxAppendBytes: options.maxMessageBytes,

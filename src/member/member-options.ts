@@ -69,8 +69,6 @@ export interface MemberOptions {
    * @internal
    */
   readonly keepsHiddenPhones?: boolean | undefined;
-  /** Whether newcomers receive a snapshot instead of a log of admissions (K16). @internal */
-  readonly snapshotsForNewcomers?: boolean | undefined;
   /** Whether newcomers receive a snapshot from after their arrival instead of the log (K16). @internal */
   readonly newcomersSkipLog?: boolean | undefined;
   /** The size of the largest snapshot that is held in memory for newcomers. Default: `maxLogBytes`. @internal */

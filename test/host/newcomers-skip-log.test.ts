@@ -52,7 +52,6 @@ test('K16 a newcomer runs no earlier command, and the sender stores no snapshot 
 
 test.each<[string, Options]>([
   ['newcomersSkipLog: false', { snapshots: { newcomersSkipLog: false } }],
-  ['forNewcomers alone', { snapshots: { newcomersSkipLog: false, forNewcomers: true } }],
   ['a state that is too large for memory', { settings: { maxImageBytes: 10 } }],
 ])('K16 with %s, a newcomer runs every command', async (_, options) => {
   const { join } = await founded(20, options);

@@ -93,7 +93,7 @@ test('describe returns the last snapshot and the index of the membership, also a
     options: {
       maxAppendBytes: 65_536,
       outbox: { maxCommands: 10_000 },
-      snapshots: { intervalMs: null, forNewcomers: false },
+      snapshots: { intervalMs: null },
     },
     lastSnapshot: null,
     membershipIndex: member.group.members.version,

@@ -11,7 +11,7 @@ import { runPlan } from '../../../toolkit/simulation/run.ts';
 const [from = 1, count = 4] = process.env.NEWCOMER_SEEDS?.split('+').map(Number) ?? [];
 
 const options = {
-  raft: { maxMembershipBytes: 1, trailingEntries: 10_000, trailingBytes: 1e9, snapshotPartBytes: 50 },
+  raft: { trailingEntries: 10_000, trailingBytes: 1e9, snapshotPartBytes: 50 },
   snapshots: { entries: 4, bytes: 1e9 },
   // The leader would rest between the rare commands, and L7 does not allow for the heartbeats that announce each rest.
   restAfterTicks: Infinity,
@@ -26,7 +26,7 @@ function planOf(seed: number): Plan {
     clients: 1,
     chaosMs: 30_000,
     faults: failures,
-    options: { ...options, newcomersSkipLog: seed % 4 >= 2 },
+    options: { ...options, newcomersSkipLog: true },
   });
   const visits = changes.flatMap(
     (kind, i) => drawPlan(changes.length * seed + i, { chaosMs: plan.chaosMs, faults: [kind] }).faults,
