@@ -64,7 +64,7 @@ test('an edited reducer runs in every tab and browser, and never in a production
   browser,
   profile,
 }) => {
-  const { server, address } = await serve(0, '--keep-vote', '--data', join(profile, 'data'));
+  const { server, address } = await serve(0, '--data', join(profile, 'data'));
   const root = join(profile, 'app');
   writeProject(root, address);
   const local = { host: '127.0.0.1', port: 0 };

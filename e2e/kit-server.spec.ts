@@ -12,7 +12,7 @@ const put = (id: number, key: string): RegisterCommand => ({ id, key, input: { o
 test('commands survive a freeze, a kill and a restart of the server that the cluster starts @long', async ({
   cluster,
 }) => {
-  const group = await cluster({ members: 2, server: { args: ['--keep-vote'] } });
+  const group = await cluster({ members: 2, server: { args: ['--snapshot-threshold', '1000'] } });
   const [a, b] = group.members;
   expect(await group.untilLeader()).toBe(group.server);
 

@@ -181,7 +181,6 @@ function addMember(program: Command): void {
     .argument('[invites...]', `invites with write access, or URLs that contain one; also read from ${invitesVariable}`)
     .option('--data <directory>', 'the data directory for the host key, logs and snapshots', 'flotilla-data')
     .option('--json', 'log one line of JSON for each event')
-    .option('--keep-vote', 'stay the leader when shutting down, so that a restart never waits for a browser (default)')
     .option('--no-keep-vote', 'hand each group to a connected browser when shutting down, to retire this member')
     .option('--ice-servers <file>', 'a JSON file with STUN and TURN servers, or STUN URLs separated by commas')
     .addOption(

@@ -149,7 +149,6 @@ export function addServe(program: Command): void {
       parseCount,
     )
     .option('--backup <directory>', 'back up all groups and the keys of the server to this directory')
-    .option('--keep-vote', 'stay the leader when shutting down, so that a restart never waits for a browser (default)')
     .option('--no-keep-vote', 'hand each group to a connected browser when shutting down, to retire this server')
     .option('--list', 'list the groups of all namespaces')
     .option('--delete <group-or-name>', 'delete a group, or all groups of a namespace')

@@ -3,8 +3,7 @@
  * permissions protect the socket: it is accessible only to the server's user. On Windows it is a named pipe, to which
  * only that user and administrators can write.
  *
- * A connection carries one request, as a line of JSON, and one response. A command of 1.0.0-rc.2 closes its half of
- * the connection before the response.
+ * A connection carries one request, as a line of JSON, and one response.
  */
 import { once } from 'node:events';
 import { existsSync, rmSync } from 'node:fs';
@@ -45,7 +44,7 @@ async function execute(server: Operations, request: AdminRequest): Promise<Admin
 
 /** Listens on the admin socket. Call it after opening the database, whose lock excludes other processes. */
 export async function listenForAdmin(directory: string, server: Operations): Promise<Server> {
-  const admin = createServer({ allowHalfOpen: true }, (socket) => {
+  const admin = createServer((socket) => {
     socket.on('error', () => undefined);
     void readRequest(socket)
       .then((request) => execute(server, request))

@@ -31,13 +31,6 @@ test('responds to a line while the connection is open in both directions', async
 });
 
 describe.skipIf(isWindows)('on a Unix socket', () => {
-  test('responds to a command that has closed its half, as that of 1.0.0-rc.2 does', async () => {
-    const directory = temporaryFolder();
-    await listen(directory);
-    const socket = connect(join(directory, 'server.sock')).end(`${JSON.stringify({ recover })}\n`);
-    expect(await json(socket)).toEqual({ done: recover, isComplete: true });
-  });
-
   test('replaces a stale socket in a deep directory, keeps it private, and leaves nothing behind', async () => {
     const directory = join(temporaryFolder(), 'd'.repeat(120));
     mkdirSync(directory);
