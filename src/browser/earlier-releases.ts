@@ -1,22 +1,16 @@
 /** Finds the tabs whose release would go on using a key that a sign-out takes away. Their locks show them. */
 import { pause } from '../clock.ts';
-import type { GroupId } from '../ids.ts';
 import { systemClock } from '../system-clock.ts';
 import { signOutName } from './sign-out-listener.ts';
-import { nameOf } from './web-locks.ts';
 
 const pollMs = 100;
 
 /** @param listenerPrefix starts the names of the locks of the listeners that are recent enough */
 async function hasEarlierRelease(locks: LockManager | null, listenerPrefix: string): Promise<boolean> {
   const { held = [], pending = [] } = (await locks?.query()) ?? {};
-  const current = held.filter(({ name = '' }) => name.startsWith(listenerPrefix));
-  return [...held, ...pending].some(({ name = '', clientId }) => {
-    if (name.startsWith(signOutName)) return !name.startsWith(listenerPrefix);
-    // Releases before 0.4 have no listener.
-    const isOfStore = name.startsWith(nameOf('' as GroupId)) || /^flotilla-\d+\.host$/.test(name);
-    return isOfStore && current.every((listener) => listener.clientId !== clientId);
-  });
+  return [...held, ...pending].some(
+    ({ name = '' }) => name.startsWith(signOutName) && !name.startsWith(listenerPrefix),
+  );
 }
 
 /** Returns whether such a tab is still there after `waitMs`. One that only lists its groups has a host for a moment. */

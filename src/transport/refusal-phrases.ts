@@ -9,7 +9,6 @@ export const refusalPhrases = {
   notRestored: 'has not restored',
   recovering: 'is recovering the group',
   otherKey: 'not sealed for this server',
-  groupLimit: 'maxGroupBytes',
   siteQuota: 'daily quota',
   addressQuota: 'maxDailyRequestsPerAddress',
 } as const;

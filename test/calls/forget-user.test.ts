@@ -3,11 +3,10 @@ import { openPage } from './page.ts';
 import { openDB } from 'idb';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { recentSignOuts, signOutName, type SignOutRequest } from '../../src/browser/sign-out-listener.ts';
-import { nameOf } from '../../src/browser/web-locks.ts';
 import { pageCode } from '../../src/features/page-features.ts';
 import { StoredCopy } from '../../src/host/stored-copy.ts';
 import { createGroup, defineMachine, inspectStorage, signOut, type TabOptions } from '../../src/index.ts';
-import { keysLock, sharedDatabase, tabDatabaseLock } from '../../src/storage/indexeddb/database-names.ts';
+import { keysLock, sharedDatabase } from '../../src/storage/indexeddb/database-names.ts';
 import { deleteUnusedDatabase } from '../../src/storage/indexeddb/delete-database.ts';
 import { IndexedDbDatabase } from '../../src/storage/indexeddb/indexeddb.ts';
 import { createMemoryStore, openDatabase } from '../../src/storage/key-value/index.ts';
@@ -190,15 +189,6 @@ test.each([
   }
   await group.propose('still open');
 });
-
-test.each([nameOf(otherGroup), tabDatabaseLock('flotilla-1')])(
-  'refuses while a tab without a listener holds %s',
-  async (lock) => {
-    await holdLock(lock);
-    shorten();
-    await expect(forget()).rejects.toMatchObject({ code: 'STORAGE_IN_USE', outcome: 'not-done' });
-  },
-);
 
 test.each([
   ['a host that is still opening has read the key', () => holdLock(keysLock, 'shared')],

@@ -110,7 +110,7 @@ export class HistoryWriter {
     });
   }
 
-  /** Deletes the states that have expired, are stored twice, or exceed the bounds. */
+  /** Deletes the states that have expired or been erased. */
   tidy(): void {
     this.#run(() => this.#read());
   }
@@ -175,28 +175,22 @@ export class HistoryWriter {
     this.#cancelRetry?.();
     if (!this.#isOpen()) return;
     this.#cancelRetry = this.#context.platform.clock.after(pauseMsFor(this.#pending[0]?.state.bytes ?? 0), () =>
-      this.#run(() => (this.#pending.length > 0 ? this.#storePending(true) : this.#read())),
+      this.#run(() => this.#storePending(true)),
     );
   }
 
   /** Reads the history, and tidies it first if necessary. */
   async #read(): Promise<HistoryView> {
-    let isRepaired = false;
-    for (;;) {
-      // The head is read first, so that a write between the two reads makes the next write fail.
-      const head = await this.#store.head();
-      if (this.#guard.isGone(head)) throw new Error('another tab has deleted the group: reload this page');
-      const stored = await this.#store.list();
-      const records = this.#unexpired(stored);
-      if (this.#inherited === undefined) this.#inherited = records.at(-1) ?? null;
-      const remove = stored.filter((record) => !records.includes(record));
-      // A transaction that only deletes also succeeds on a full disk.
-      if (remove.length > 0) await this.#store.write({ remove, put: [] }, this.#isOpen);
-      // A tab of 0.9.0 ignores the head, so it can write at the same time as another tab.
-      const repair = changeBetween(records, thin(withoutRepeats(records)));
-      if (repair.remove.length === 0 || isRepaired) return { head, records };
-      isRepaired = await this.#write(head, repair);
-    }
+    // The head is read first, so that a write between the two reads makes the next write fail.
+    const head = await this.#store.head();
+    if (this.#guard.isGone(head)) throw new Error('another tab has deleted the group: reload this page');
+    const stored = await this.#store.list();
+    const records = this.#unexpired(stored);
+    if (this.#inherited === undefined) this.#inherited = records.at(-1) ?? null;
+    const remove = stored.filter((record) => !records.includes(record));
+    // A transaction that only deletes also succeeds on a full disk.
+    if (remove.length > 0) await this.#store.write({ remove, put: [] }, this.#isOpen);
+    return { head, records };
   }
 
   /** Writes a change with the successor of `head`. Returns false if another tab has written since `head` was read. */
@@ -300,12 +294,10 @@ export class HistoryWriter {
     const mayWrite = (): boolean => this.#isOpen() && !this.#guard.isErased(state);
     if (!(await this.#write(head, change, { claim: undefined }, mayWrite))) return 'again';
     this.#matched = { state, at };
-    // An earlier release deletes without writing a head, so the write has succeeded even if that came first.
+    // Not every deletion writes a head, so the write can succeed even if one came first.
     const added = change.put.filter(({ data }) => data !== undefined).map(({ record }) => record);
     if (added.length > 0 && (await this.#guard.isDeleted(state, await this.#store.head())))
       await this.#store.write({ remove: added, put: [] }, () => true);
-    // A primary tab of 0.9.0 may be storing the same state right now.
-    if (!this.#context.replicas.isPrimary()) this.#retryLater();
     return 'done';
   }
 }

@@ -61,9 +61,7 @@ function explain({ code, message, userMessage }: Refusal): Explanation | undefin
       return { forUsers: 'it has no room for more groups' };
     case 'full':
       if (typeof userMessage === 'string') return { forUsers: userMessage.slice(0, maxMessageLength) };
-      // Servers before 0.8 round their sizes up to whole megabytes, so those are left out.
-      if (!message.includes(refusalPhrases.groupLimit)) return { forUsers: 'it cannot store the group at the moment' };
-      return { forUsers: 'the group is too large, so remove some of its content' };
+      return { forUsers: 'it cannot store the group at the moment' };
     case 'read-only':
       return { forUsers: 'a user with write access has to open it' };
     case 'origin':

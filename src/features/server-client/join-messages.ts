@@ -20,7 +20,7 @@ export interface JoinRequest {
   readonly member: NodeId | null;
   /** The user of a page that is already open. Such a request refreshes the role, and never admits or moves a device. */
   readonly openAs: PersonId | null;
-  /** The group of `member`. Pages before 0.4 omit it. */
+  /** The group of `member`. */
   readonly stored?: GroupId | null;
 }
 
@@ -30,8 +30,7 @@ export interface JoinAnswer extends Omit<DecodedInvite, 'signaling'> {
   readonly isMemberRemoved: boolean;
   /**
    * Whether the device was removed and is not admitted yet (P30). It must discard its queued commands, and then ask
-   * without a member. `user` is the device's id then: a page before 0.4 takes it for another user, and deletes its
-   * store.
+   * without a member.
    */
   readonly mustDiscard?: boolean;
   /** Whether this group has replaced `JoinRequest.stored`, which nobody has deleted (O3). */
@@ -72,8 +71,8 @@ export async function sealJoinRequest(
     const key = fields.textOrNull(isInviteKey);
     const user = fields.text(isUser);
     const isMemberRemoved = fields.boolean();
-    const mustDiscard = fields.remaining > 0 && fields.boolean();
-    const isReplaced = fields.remaining > 0 && fields.boolean();
+    const mustDiscard = fields.boolean();
+    const isReplaced = fields.boolean();
     return {
       group,
       access,
@@ -103,7 +102,7 @@ export async function openJoinRequest(key: ServerKey, name: string, body: Uint8A
   const replyKey = fields.bytes(replyKeyBytes);
   const member = fields.textOrNull(isMemberId);
   const openAs = fields.textOrNull(isUser);
-  const stored = fields.remaining > 0 ? fields.textOrNull(isGroupId) : null;
+  const stored = fields.textOrNull(isGroupId);
   if (!(await verify(publicKey, signature, statement(key.publicKey, name, [replyKey, member, openAs])))) {
     throw new RangeError('the request is not signed by its device');
   }

@@ -117,7 +117,7 @@ async function admit(
       throw error;
     }
     // The secret only locates the members. The table admits the device, so the page needs no valid invite.
-    grant = { access, key: noInviteKey, ...(mustDiscard && { mustDiscard, user: device as string as PersonId }) };
+    grant = { access, key: noInviteKey, mustDiscard };
   }
   const isMemberRemoved = member !== null && exclusionOf(replica.member.configuration, member) === 'removed';
   const isReplaced = reportIfReplaced(deps, request);

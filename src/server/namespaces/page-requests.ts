@@ -28,7 +28,7 @@ export interface PageRequestInit {
 /** The maximum size of the request body. An encrypted invite is much smaller. */
 const maxBytes = 8192;
 
-/** What a page receives for `notNow`. Pages before 0.4 know this code too, and retry. */
+/** What a page receives for `notNow`. It retries. */
 export const undecided: Refusal = { code: 'unavailable', message: 'access cannot be checked at the moment' };
 
 export const refusal = (status: number, code: string, message: string): PageResponse => ({

@@ -28,7 +28,6 @@ test('the phrases are those of 0.8.0, and wire-format.md lists them', () => {
     'has not restored',
     'is recovering the group',
     'not sealed for this server',
-    'maxGroupBytes',
     'daily quota',
     'maxDailyRequestsPerAddress',
   ]);
@@ -72,13 +71,12 @@ test('does not take a rolled-back server for a replaced or recovering one', asyn
   await expectReading(await core.keep(await inviteOf(database, group), null), 'may restore', { loss: 'lost' });
 });
 
-test('recognizes a group that is too large, also by the message alone', async () => {
+test('recognizes a group that is too large', async () => {
   const database = await openDatabase();
   const group = await addGroup(database, 'x'.repeat(5000));
   const core = await openCore(database, { maxGroupBytes: 1000 });
   const refusal = await core.keep(await inviteOf(database, group), null);
   await expectReading(refusal, 'too large (');
-  await expectReading({ ...refusal, userMessage: undefined }, 'too large');
 });
 
 test("recognizes a Worker's daily limits", async () => {

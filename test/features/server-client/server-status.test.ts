@@ -70,11 +70,8 @@ test('a page registers a group that is led by a log-only member other than the s
   expect(second.status().problem).toContain('403');
 });
 
-const tooLarge = 'this group has 2 MB: until the server is started with a larger --max-group-mb (maxGroupBytes)';
-
 // The messages of released servers, shortened.
 test.each([
-  ['full', tooLarge, 'too large', null],
   ['full', 'this server cannot store the group now: its log has the reason', 'at the moment', null],
   ['too-many-groups', 'this server hosts up to 2 groups per token', 'no room', null],
   ['address-full', 'this IP address has reached maxDailyRequestsPerAddress', 'daily limit', null],

@@ -11,7 +11,6 @@ import type { GroupFeature } from '../../../host/feature.ts';
 import type { GroupReplica } from '../../../host/group-replica.ts';
 import { defaultSnapshotOptions } from '../../../member/snapshots/snapshot-options.ts';
 import type { MemberMessage } from '../../../transport/messages.ts';
-import { refusalPhrases } from '../../../transport/refusal-phrases.ts';
 import type { ServerSettings } from '../catalog/server-settings.ts';
 import { describeBytes, logGroupSize, nearShare } from './limit-warnings.ts';
 import { SessionExemption } from './session-exemption.ts';
@@ -140,7 +139,7 @@ export class SizeLimit implements GroupFeature {
     const effect = staysWithServer ? 'its commands are delayed' : 'it continues in its browsers only';
     const withSize = (size: string): string =>
       `this server stores up to ${describeBytes(this.#limit)} per group, and this group has ${size}: ${effect}, ` +
-      `until its state shrinks or the server is started with a larger --max-group-mb (${refusalPhrases.groupLimit})`;
+      `until its state shrinks or the server is started with a larger --max-group-mb (maxGroupBytes)`;
     const size = describeBytes(this.#verdict.bytes);
     const userMessage = `the group is too large (${size} of ${describeBytes(this.#limit)}), so remove some of its content`;
     return { advice: withSize(size), logLine: withSize('more'), userMessage };
