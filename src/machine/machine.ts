@@ -11,7 +11,7 @@ import type { Author, Role } from './author.ts';
 import { isReservedVersion, reservedVersionMessage } from './log/disguises.ts';
 import { anyVersion, isVersion } from './log/log-command.ts';
 import type { Fingerprint, ReleaseClaim } from './releases/fingerprint.ts';
-import { currentSeal } from './environment/rules-scope.ts';
+import { countDraw, currentSeal } from './environment/rules-scope.ts';
 import type { GroupRegion, RunOptions, Seal } from './environment/seal.ts';
 import type { DigestWork } from './snapshot/state-digest.ts';
 
@@ -342,7 +342,13 @@ export function randomSeedAt(index: Index, term: Term, seal: Pick<Seal, 'seed'> 
 
 /** Returns the random number generator for the command at this log index and term, under the current seal. */
 export function randomAt(index: Index, term: Term): Random {
-  return seededRandom(...randomSeedAt(index, term, currentSeal() ?? null));
+  const stream = seededRandom(...randomSeedAt(index, term, currentSeal() ?? null));
+  return {
+    below(bound) {
+      countDraw();
+      return stream.below(bound);
+    },
+  };
 }
 
 /** The `ApplyContext` of a committed command. `random` is created lazily, because most commands do not use it. */

@@ -2,29 +2,19 @@
  * Computes the optimistic state: applies pending commands to a copy of the state. The replicated state does not change.
  */
 import { RaftError } from '../../errors.ts';
-import { ByteWrite } from '../environment/byte-guard.ts';
 import { convertPayload } from '../define/command-conversion.ts';
-import { isExhaustion, isPinFailure } from '../environment/local-failures.ts';
-import { rejectionOf } from '../log/committed-command.ts';
 import { bodyAt, decodePayload } from '../log/log-command.ts';
-import type { Random } from '../../core/random.ts';
-import {
-  type ApplyContext,
-  type CommandOutcome,
-  type LogPosition,
-  type MachineDefinition,
-  type MachineInstance,
-  randomAt,
-} from '../machine.ts';
+import type { CommandOutcome, LogPosition, MachineDefinition, MachineInstance } from '../machine.ts';
 import type { Seal } from '../environment/seal.ts';
 import { runRules } from '../environment/run-rules.ts';
+import { type GuessedCommand, type GuessedRun, runGuessed } from './guessed-run.ts';
 
 export interface PreviewedCommand {
-  /** Null if the machine could not run the command. */
+  /** Null if the machine could not run the command, or has rejected it because of a guess, such as a roll (C51). */
   readonly outcome: CommandOutcome<unknown> | null;
   /**
    * Whether committing the command at the previewed position will have exactly the same effect: it was applied without
-   * a version change, and did not read `term`, `time`, `wallTime` or `random`, which the leader determines.
+   * a version change, and used no `term`, `time`, `wallTime` or random number, which the leader determines.
    */
   readonly isCertain: boolean;
 }
@@ -35,6 +25,20 @@ type PreviewedMachine<State> = Pick<
   MachineDefinition<State, unknown, unknown>,
   'version' | 'fingerprint' | 'create' | 'conversion'
 >;
+
+/** A pending command in the version that the copy runs. */
+interface Prepared extends GuessedCommand {
+  /** The payload as it was proposed. */
+  readonly bytes: Uint8Array;
+  /** Whether it runs without a conversion, an upgrade or the start of a release. */
+  readonly isAsWritten: boolean;
+}
+
+/** The number of later log positions at which a rejection must be the same. */
+const probedPositions = 16;
+
+/** The reason for which a payload was rejected at all of them. A backlog is previewed again after each commit. */
+const steadyRejections = new WeakMap<Uint8Array, string>();
 
 export class OptimisticPreview<State> {
   readonly #definition: PreviewedMachine<State>;
@@ -75,56 +79,55 @@ export class OptimisticPreview<State> {
    * @param isClockDoubtful whether `wallTime` may be far off, so that a rejection that has read it predicts nothing
    */
   apply(bytes: Uint8Array, position: LogPosition, isClockDoubtful = false): PreviewedCommand {
-    return runRules({ seal: this.seal, isPrediction: true }, () => this.#apply(bytes, position, isClockDoubtful));
+    return runRules({ seal: this.seal, isPrediction: true }, () => {
+      const command = this.#prepare(bytes, position);
+      if (command === null) return notPreviewed;
+      return this.#predict(command, runGuessed(this.#instance, command), isClockDoubtful);
+    });
   }
 
-  #apply(bytes: Uint8Array, position: LogPosition, isClockDoubtful: boolean): PreviewedCommand {
+  /** Converts a payload for the copy, and advances the group time. Returns null if it is no command that can run. */
+  #prepare(bytes: Uint8Array, position: LogPosition): Prepared | null {
     const payload = decodePayload(bytes);
-    if (payload.kind !== 'command') return notPreviewed;
+    if (payload.kind !== 'command') return null;
     const converted = this.#convert(bytes, payload.version);
-    if (converted === null) return notPreviewed;
-    const { body, version } = converted;
+    if (converted === null) return null;
     const time = this.#time === null ? position.wallTime : Math.max(this.#time, position.time);
     this.#time = time;
-    let isCertain = !this.#isAhead && version === payload.version && this.#instance.isUnidentified !== true;
-    let random: Random | null = null;
-    const reads = { wallTime: false };
-    const { index, term, wallTime, proposer, author } = position;
-    const guessed = (value: number): number => {
-      isCertain = false;
-      return value;
-    };
-    const context: ApplyContext = {
-      index,
-      proposer,
-      author,
-      version,
-      get term() {
-        return guessed(term);
-      },
-      get time() {
-        return guessed(time);
-      },
-      get wallTime() {
-        reads.wallTime = true;
-        return guessed(wallTime);
-      },
-      get random() {
-        return (random ??= randomAt(index, guessed(term)));
-      },
-    };
-    try {
-      const { result } = this.#instance.apply(body, context);
-      return { outcome: { kind: 'applied', result }, isCertain };
-    } catch (cause) {
-      // These failures would halt this member, and do not predict the command's outcome.
-      if (this.#instance.failure || isExhaustion(cause) || isPinFailure(cause)) return notPreviewed;
-      // An unsealed group will accept the write, which cannot be shown without changing the committed state.
-      if (this.seal === null && cause instanceof ByteWrite) return notPreviewed;
-      if (isClockDoubtful && reads.wallTime) return notPreviewed;
-      // The machine rejects the command now. It may accept it when it is committed, so the command stays pending.
-      return { outcome: rejectionOf(cause), isCertain: false };
+    const isAsWritten =
+      !this.#isAhead && converted.version === payload.version && this.#instance.isUnidentified !== true;
+    return { ...converted, bytes, position: { ...position, time }, isAsWritten };
+  }
+
+  /** Returns what a run on this preview's instance says about the command's real outcome. */
+  #predict(command: Prepared, { outcome, reads }: GuessedRun, isClockDoubtful: boolean): PreviewedCommand {
+    if (outcome === null) return notPreviewed;
+    if (outcome.kind === 'applied') {
+      const hasGuessed = reads.term || reads.time || reads.wallTime || reads.random;
+      return { outcome, isCertain: command.isAsWritten && !hasGuessed };
     }
+    if (reads.random || (isClockDoubtful && reads.wallTime)) return notPreviewed;
+    if ((reads.index || reads.term) && this.#dependsOnPosition(command, outcome.reason)) return notPreviewed;
+    // The machine rejects the command now. It may accept it when it is committed, so the command stays pending.
+    return { outcome, isCertain: false };
+  }
+
+  /**
+   * Returns whether a rejection changes with the command's index and term, as if the rules roll their own dice from
+   * them. That they were read proves nothing, because a reducer may destructure its context.
+   */
+  #dependsOnPosition(command: Prepared, reason: string): boolean {
+    if (steadyRejections.get(command.bytes) === reason) return false;
+    // A rejection changes nothing, so one copy serves until the first other outcome.
+    const copy = this.#instance.fork?.();
+    const { index, term } = command.position;
+    for (let step = 1; copy !== undefined && step <= probedPositions; step++) {
+      const position = { ...command.position, index: index + step, term: term + (step >> 1) };
+      const { outcome } = runGuessed(copy, { ...command, position });
+      if (outcome?.kind !== 'rejected' || outcome.reason !== reason) return true;
+    }
+    steadyRejections.set(command.bytes, reason);
+    return false;
   }
 
   /**

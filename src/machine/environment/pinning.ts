@@ -5,7 +5,7 @@
 /* oxlint-disable no-restricted-globals, no-restricted-properties -- this file replaces the clock and `Math.random` */
 import { type Random, seededRandom } from '../../core/random.ts';
 import { type ApplyContext, randomSeedAt } from '../machine.ts';
-import { currentSeal } from './rules-scope.ts';
+import { countDraw, currentSeal } from './rules-scope.ts';
 import { sealedSources } from './sealed-sources.ts';
 import { isPinFailure } from './local-failures.ts';
 import { ownerOf, redefine, type Replacements, withReplacements } from './replacements.ts';
@@ -41,6 +41,7 @@ function streamOf(source: PinSource): Random {
 function random(): number {
   if (current === null) return (unpinned ?? Math).random();
   readings++;
+  countDraw();
   const stream = (current.random ??= streamOf(current.source));
   return (stream.below(2 ** 26) * 2 ** 27 + stream.below(2 ** 27)) / 2 ** 53;
 }

@@ -1,4 +1,4 @@
-/** Tells the application's rules under which seal they run. Only `runRules` changes the scope. */
+/** Tells the application's rules under which seal they run. Only `runRules` enters and leaves a scope. */
 import type { RunOptions, Seal } from './seal.ts';
 
 /** One machine version, with the options that its code asks for on either side of a seal. */
@@ -15,6 +15,8 @@ interface Scope {
   rules: ScopedRules | null;
   /** Whether they compute something that no log entry has asked for. */
   isPredicting: boolean;
+  /** See `drawCount`. Absent before the first draw. */
+  draws?: number;
 }
 
 let shared: Scope | undefined;
@@ -33,6 +35,13 @@ export const areRulesRunning = (): boolean => rulesScope().rules !== null;
 
 /** See `Scope.isPredicting`. */
 export const isPredicting = (): boolean => rulesScope().isPredicting;
+
+/** Counts the numbers that rules have drawn from `context.random` and the pinned `Math.random`. */
+export const drawCount = (): number => rulesScope().draws ?? 0;
+
+export function countDraw(): void {
+  rulesScope().draws = drawCount() + 1;
+}
 
 /**
  * Returns how `rules` run now. What the log has recorded for their version takes precedence over their code. A reducer
