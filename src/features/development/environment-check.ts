@@ -5,7 +5,7 @@ import { type ApplyContext, copyContext, type MachineInstance } from '../../mach
 import { differenceOf } from '../../machine/data/plain-difference.ts';
 import { withShiftedDate } from '../../nondeterminism.ts';
 import type { Outcome } from './identity-check.ts';
-import { isEqual } from './unshared-copy.ts';
+import { isEqual } from '../../machine/data/plain-equality.ts';
 
 type Instance = MachineInstance<unknown, unknown>;
 type Observed = Outcome & { readonly due?: unknown };

@@ -9,7 +9,8 @@ import { differenceOf } from '../../machine/data/plain-difference.ts';
 import { taggedRelease, withoutTag } from '../../machine/releases/fingerprint.ts';
 import type { Line } from '../../machine/releases/release-instance.ts';
 import type { Rules } from '../../machine/releases/release.ts';
-import { type Copied, isEqual, unsharedCopy } from './unshared-copy.ts';
+import { isEqual } from '../../machine/data/plain-equality.ts';
+import { type Copied, unsharedCopy } from './unshared-copy.ts';
 
 /** What a command has led to. Differences are reported in the order of the fields. */
 export type Outcome =

@@ -3,28 +3,13 @@
  * reuses the unchanged parts of the preceding one, so that its cost depends only on what a command has changed.
  */
 import { isTable, type Table } from '../../encoding/immutable-sorted-map.ts';
-import { isDate } from '../../machine/data/plain-data.ts';
-import { differenceOf } from '../../machine/data/plain-difference.ts';
+import { classOf, isContainer, partsOf } from '../../machine/data/plain-equality.ts';
 import { thawed } from '../../machine/data/thawed.ts';
 
 /** A value and its unshared copy. */
 export interface Copied {
   readonly original: unknown;
   readonly copy: unknown;
-}
-
-function isContainer(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !isDate(value) && !(value instanceof Uint8Array);
-}
-
-/** A table can belong to another copy of Flotilla, whose machines accept only their own class. */
-const classOf = (table: object): typeof Table => table.constructor as typeof Table;
-
-function partsOf(value: unknown): readonly unknown[] {
-  if (!isContainer(value)) return [];
-  if (isTable(value)) return [...classOf(value).pagesOf(value)];
-  // V8 reads the elements of a frozen array much more slowly than those of a copy.
-  return Array.isArray(value) ? [...(value as unknown[])] : Object.values(value);
 }
 
 /** Returns a container of the same kind and with the same keys. */
@@ -68,17 +53,4 @@ export function unsharedCopy(value: unknown, earlier?: Copied): unknown {
   const replaced = [...unused].map(([original, copy]) => ({ original, copy }));
   for (const [n, i] of changed.entries()) result[i] = unsharedCopy(parts[i], replaced[n]);
   return withParts(value, result);
-}
-
-/** Compares plain data. Unlike `differenceOf`, it builds no paths, and skips the pages that two tables share. */
-export function isEqual(one: unknown, other: unknown): boolean {
-  if (Object.is(one, other)) return true;
-  if (!isContainer(one) || !isContainer(other)) return differenceOf(one, other) === null;
-  if (Object.getPrototypeOf(one) !== Object.getPrototypeOf(other)) return false;
-  if (!Array.isArray(one) && !isEqual(Object.keys(one), Object.keys(other))) return false;
-  const parts = partsOf(one);
-  const others = partsOf(other);
-  return (
-    parts.length === others.length && parts.every((part, i) => Object.is(part, others[i]) || isEqual(part, others[i]))
-  );
 }
