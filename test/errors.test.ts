@@ -31,6 +31,7 @@ const codes: Record<RaftErrorCode, true> = {
   NOT_ALLOWED: true,
   NOT_A_MEMBER: true,
   NOT_CAUGHT_UP: true,
+  NOT_DETERMINISTIC: true,
   NOT_SUPPORTED: true,
   NOT_RECOVERABLE: true,
   NO_SUCH_GROUP: true,

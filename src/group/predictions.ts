@@ -1,4 +1,4 @@
-/** Implements `group.predict`. Nothing is previewed, and no error is created, until the application asks. */
+/** Implements `group.predict`. No error is created until the application asks. */
 import { validator } from '../arguments.ts';
 import type { RaftError } from '../errors.ts';
 import type { CommandOutcome } from '../machine/machine.ts';

@@ -254,6 +254,12 @@ export interface MachineInstance<State, Result> {
   readonly inner?: MachineInstance<State, Result>;
   /** The approximate encoded size of a reducer's state, in constant time. @internal */
   readonly stateBytes?: number | undefined;
+  /**
+   * Returns a reducer's state in the shape of `form`, without running `migrate`. Undefined for other machines, and in
+   * development mode.
+   * @internal
+   */
+  plainState?(): unknown;
   /** Upgrades the instance to `version`, which this code must know. If it throws, nothing changes. */
   upgrade(version: number): void;
   /** Like `upgrade`, to the release that the log names. Defined only with a `fingerprint`. @internal */

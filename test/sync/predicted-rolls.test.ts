@@ -1,5 +1,5 @@
 /** Which predicted rejections `submit` returns at once, and which it leaves to the group. */
-import { assert, describe, expect, onTestFinished, test } from 'vitest';
+import { assert, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
 import { developmentMode } from '../../src/features/development/development-mode.ts';
 import { type ApplyContext, defineMachine, trackSync } from '../../src/index.ts';
@@ -18,12 +18,11 @@ const gate = (allows: (context: ApplyContext) => boolean) =>
     },
   });
 
-describe.each([
-  ['production', <Machine>(machine: Machine) => machine],
-  ['development mode', developmentMode],
-])('in %s', (_, inMode) => {
+describe.each(['production', 'development'])('in %s', (mode) => {
   async function play(allows: (context: ApplyContext) => boolean) {
-    const cluster = await openCluster({ machine: inMode(gate(allows)), members: 1 });
+    vi.stubEnv('NODE_ENV', mode);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const cluster = await openCluster({ machine: developmentMode(gate(allows)), members: 1 });
     onTestFinished(() => cluster.close());
     const [player] = cluster.members;
     assert(player);
@@ -55,7 +54,9 @@ describe.each([
   });
 
   test('refuses at once if the rules have read their context, but drawn nothing', async () => {
-    const { sync } = await play(({ index, term, time, wallTime, random }) => [index, term, time, wallTime, random].length < 5);
+    const { sync } = await play(
+      ({ index, term, time, wallTime, random }) => [index, term, time, wallTime, random].length < 5,
+    );
     expect(sync.submit(null).error?.userMessage).toBe('Try again.');
   });
 });

@@ -148,7 +148,7 @@ export class Edition {
     this.#nextCheck = start + pauseFactor * (Date.now() - start);
     if (path === null) return;
     const problem = `state${path} differs between two runs of the command at index ${context.index}`;
-    const consequence = 'In production, its members would report DIVERGED';
+    const consequence = 'In production, its commands would fail with NOT_DETERMINISTIC, or its members report DIVERGED';
     this.warn('determinism', `is not deterministic: ${problem}. ${nondeterminismHint}. ${consequence}`);
   }
 

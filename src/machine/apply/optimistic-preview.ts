@@ -8,6 +8,7 @@ import type { CommandOutcome, LogPosition, MachineDefinition, MachineInstance } 
 import type { Seal } from '../environment/seal.ts';
 import { runRules } from '../environment/run-rules.ts';
 import { type GuessedCommand, type GuessedRun, runGuessed } from './guessed-run.ts';
+import { differenceOfSecondRun } from './second-run.ts';
 
 export interface PreviewedCommand {
   /** Null if the machine could not run the command, or has rejected it because of a guess, such as a roll (C51). */
@@ -21,9 +22,15 @@ export interface PreviewedCommand {
 
 export const notPreviewed: PreviewedCommand = { outcome: null, isCertain: false };
 
+/** A previewed command that has run twice. */
+export interface TriedCommand extends PreviewedCommand {
+  /** What differs between the two runs, such as `state.deck[0]`; null if nothing does. */
+  readonly difference: string | null;
+}
+
 type PreviewedMachine<State> = Pick<
   MachineDefinition<State, unknown, unknown>,
-  'version' | 'fingerprint' | 'create' | 'conversion'
+  'version' | 'fingerprint' | 'create' | 'conversion' | 'pinningOf'
 >;
 
 /** A pending command in the version that the copy runs. */
@@ -73,6 +80,19 @@ export class OptimisticPreview<State> {
     return runRules({ seal: this.seal }, () => this.#instance.state);
   }
 
+  /** The machine version that the copy runs; null before the group's first command. */
+  get version(): number | null {
+    return this.#version;
+  }
+
+  /** Returns an independent preview of the same state. */
+  fork(): OptimisticPreview<State> {
+    const instance = this.#instance.fork?.() ?? this.#instance;
+    const copy = new OptimisticPreview(this.#definition, instance, this.#version, this.#time, this.seal);
+    copy.#isAhead = this.#isAhead;
+    return copy;
+  }
+
   /**
    * Applies a pending payload to the copy. Upgrades, and commands that the machine rejects, have no effect.
    * @param position the expected log position and context of the command
@@ -83,6 +103,23 @@ export class OptimisticPreview<State> {
       const command = this.#prepare(bytes, position);
       if (command === null) return notPreviewed;
       return this.#predict(command, runGuessed(this.#instance, command), isClockDoubtful);
+    });
+  }
+
+  /**
+   * Like `apply`, and compares the outcome with that of a second run on the same state. The conversion and `migrate`
+   * run only once, because they are not pinned here, and may read the real clock.
+   */
+  applyTwice(bytes: Uint8Array, position: LogPosition, isClockDoubtful = false): TriedCommand {
+    return runRules({ seal: this.seal, isPrediction: true }, () => {
+      const command = this.#prepare(bytes, position);
+      if (command === null) return { ...notPreviewed, difference: null };
+      // With `pinned: false`, correct rules may read the real clock.
+      const twin = this.#definition.pinningOf?.(command.version) === 'own' ? this.#instance.fork?.() : undefined;
+      const run = runGuessed(this.#instance, command);
+      const first = { outcome: run.outcome, state: this.#instance.plainState?.() };
+      const difference = twin === undefined ? null : differenceOfSecondRun(first, twin, command);
+      return { ...this.#predict(command, run, isClockDoubtful), difference };
     });
   }
 

@@ -396,6 +396,10 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
     return this.#view.state;
   }
 
+  plainState(): unknown {
+    return this.#state;
+  }
+
   get stateBytes(): number {
     return sizeOf(this.#state);
   }

@@ -16,6 +16,16 @@ export interface SortStyle {
   readonly from: 'start' | 'end';
 }
 
+/** Returns a style that differs from this engine's in the order of the comparator's arguments, and of its calls. */
+export function foreignStyle(): SortStyle {
+  let first: SortStyle['first'] = 'earlier';
+  (['earlier', 'later'] as const).toSorted((_, second) => {
+    first = second;
+    return 0;
+  });
+  return { first, from: 'end' };
+}
+
 function mergeSort(items: readonly unknown[], compare: Compare, style: SortStyle): readonly unknown[] {
   if (items.length < 2) return items;
   const middle = items.length >> 1;

@@ -82,6 +82,10 @@ export class ReleaseInstance implements AnyInstance {
     return release === line.head ? inner.state : this.#updateView().state;
   }
 
+  plainState(): unknown {
+    return this.#running.inner.plainState?.();
+  }
+
   get stateBytes(): number | undefined {
     return this.#running.inner.stateBytes;
   }

@@ -1,16 +1,16 @@
 /**
  * Computes the optimistic state: the state as it would be if this member's pending commands were committed next, in
  * order. The commands are applied to a copy of the latest committed state, so the result is never older than that
- * state. It is computed lazily, and cached until something changes.
+ * state. It is computed for a read or a trial (`command-trials.ts`), and cached until something changes.
  */
 import type { Index, NodeId, Term } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import type { Author } from '../../machine/author.ts';
-import type { CommandOutcome } from '../../machine/machine.ts';
+import type { CommandOutcome, LogPosition } from '../../machine/machine.ts';
 import { notPreviewed, type OptimisticPreview, type PreviewedCommand } from '../../machine/apply/optimistic-preview.ts';
 import type { Seal } from '../../machine/environment/seal.ts';
 import { sharedPrefix } from '../../shared-prefix.ts';
-import type { LeaderClock, ServerClock } from '../time/leader-clock.ts';
+import type { CommandTimes, LeaderClock, ServerClock } from '../time/leader-clock.ts';
 import type { ProposalHandle } from './proposal.ts';
 import type { SealRequests } from './seal-requests.ts';
 
@@ -39,6 +39,12 @@ interface PreviewedState<State> {
   readonly index: Index;
   readonly preview: OptimisticPreview<State>;
   readonly tried: TriedProposal[];
+}
+
+/** A preview of the pending commands, and the predicted log index of the next one. */
+export interface PreviewEnd<State> {
+  readonly preview: OptimisticPreview<State>;
+  readonly nextIndex: Index;
 }
 
 interface TriedProposal extends PreviewedCommand {
@@ -94,11 +100,41 @@ export class OptimisticState<State> {
     return this.#lookup.get(proposal)?.outcome ?? null;
   }
 
+  /** Returns the up-to-date preview, which the caller must not change. It may run all pending commands again. */
+  end(): PreviewEnd<State> {
+    const { index, preview, tried } = this.#update() ?? this.#fresh(this.#init.position().index);
+    return { preview, nextIndex: index + this.#init.seal.expected.entries + 1 + tried.length };
+  }
+
+  /**
+   * Takes over the prediction of a new proposal, so that its command need not run again.
+   * @param preview a fork of the preview that `end` has just returned, with the command applied
+   */
+  extend(preview: OptimisticPreview<State>, added: TriedProposal): void {
+    const tried = this.#previewed?.tried ?? [];
+    tried.push(added);
+    this.#previewed = { index: this.#init.position().index, preview, tried };
+    // The next update checks that the proposal is last in the list.
+    this.#previewedList = null;
+  }
+
+  /** Returns the context with which to predict a command at a log index, apart from its author. */
+  positionOf(proposed: CommandTimes, index: Index): LogPosition {
+    const { leaderClock, position, id: proposer } = this.#init;
+    const { time, wallTime } = leaderClock.timesOf(proposed);
+    return { index, term: position().term, time, wallTime, proposer };
+  }
+
   /** Discards what was computed with another estimate of the leader's clock. */
   #followClock(): void {
     const { server } = this.#init.leaderClock;
     if (server === this.#server) return;
     this.#server = server;
+    this.discard();
+  }
+
+  /** Frees the preview. The next read computes it again. */
+  discard(): void {
     this.#previewed = null;
     this.#previewedList = null;
     this.#askedAt = new WeakMap();
@@ -112,18 +148,18 @@ export class OptimisticState<State> {
       throw new RaftError('NOT_SUPPORTED', `this machine cannot be copied for optimistic updates: ${remedy}`);
     }
     this.#followClock();
-    const { index, term } = position();
+    const { index } = position();
     // Every optimistic hook reads the state on every render, so an unchanged one must cost nothing.
     if (proposals.list === this.#previewedList && index === (this.#previewed?.index ?? index)) return this.#previewed;
     const before = this.#previewedList;
     this.#previewedList = null;
     const previewed = this.#previewed?.preview.seal === this.#init.seal.expected.seal ? this.#previewed : null;
     if (previewed?.index === index && before !== null && sharedPrefix(before, proposals.list) === before.length) {
-      this.#append(previewed, proposals.list.slice(before.length).filter(isPreviewed), term);
+      this.#append(previewed, proposals.list.slice(before.length).filter(isPreviewed));
     } else {
       const list = proposals.list.filter(isPreviewed);
       this.#previewed = list.length === 0 ? null : (this.#continued(previewed, index, list) ?? this.#fresh(index));
-      if (this.#previewed !== null) this.#append(this.#previewed, list.slice(this.#previewed.tried.length), term);
+      if (this.#previewed !== null) this.#append(this.#previewed, list.slice(this.#previewed.tried.length));
     }
     this.#previewedList = proposals.list;
     return this.#previewed;
@@ -134,13 +170,11 @@ export class OptimisticState<State> {
   }
 
   /** Applies further commands to a preview. */
-  #append({ index, preview, tried }: PreviewedState<State>, added: readonly ProposalHandle[], term: Term): void {
-    const { leaderClock, id: proposer } = this.#init;
+  #append({ index, preview, tried }: PreviewedState<State>, added: readonly ProposalHandle[]): void {
     const { author } = this;
     const { entries } = this.#init.seal.expected;
     for (const proposal of added) {
-      const { time, wallTime } = leaderClock.timesOf(proposal);
-      const context = { index: index + entries + 1 + tried.length, term, time, wallTime, proposer };
+      const context = this.positionOf(proposal, index + entries + 1 + tried.length);
       const isDoubtful = this.#server?.isDoubtful;
       const { outcome, isCertain } =
         author === null ? notPreviewed : preview.apply(proposal.payload, { ...context, author }, isDoubtful);

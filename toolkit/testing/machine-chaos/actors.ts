@@ -183,5 +183,5 @@ function isRunning({ isAwake, interruptions }: ActingMember): boolean {
 
 /** Returns whether the group answered a call with an error that is not the test's own mistake. */
 function isRefusal(error: unknown): boolean {
-  return error instanceof RaftError && error.code !== 'INVALID_ARGUMENT' && error.code !== 'NOT_SUPPORTED';
+  return error instanceof RaftError && !['INVALID_ARGUMENT', 'NOT_DETERMINISTIC', 'NOT_SUPPORTED'].includes(error.code);
 }

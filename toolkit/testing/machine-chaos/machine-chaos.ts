@@ -110,6 +110,7 @@ export async function runWorkload<Report>(
     await clients.readEverywhere();
     const { calls } = clients;
     if (faults.length === 0) throw new Error('the run proves nothing, because no fault was injected');
+    checkDeterministic(calls);
     if (command !== undefined) checkSomeApplied(calls);
     const history = { machine, seed, start: recorder.start, log: recorder.log, calls };
     if (invariant !== undefined) checkInvariant(history, invariant);
@@ -142,4 +143,12 @@ function checkSomeApplied(calls: readonly AnyCall[]): void {
   if (failures.length < outcomes.length) return;
   const examples = [...new Set(failures.map(({ message }) => `\n  ${message}`))].slice(0, 5).join('');
   throw new Error(`the run proves nothing, because none of ${outcomes.length} commands was applied${examples}`);
+}
+
+/** A member that has found a difference sends no more commands, so the rest of the history would pass unchecked. */
+function checkDeterministic(calls: readonly AnyCall[]): void {
+  for (const { outcome } of calls) {
+    if (outcome.kind === 'not-done' && outcome.message.startsWith('NOT_DETERMINISTIC'))
+      throw new Error(outcome.message);
+  }
 }
