@@ -38,6 +38,12 @@ export const isCall = ({ type }: Node): boolean => /^(Call|OptionalCall|New)Expr
 /** Returns the name of a property or a method, unless it is computed. */
 export const keyOf = (node: Node): string => (node.computed === true ? '' : nameOf(child(node, 'key')));
 
+/** Returns `b` for `a.b` and `a['b']`, and otherwise an empty string. */
+function literalKeyOf(member: Node): string {
+  const key = child(member, 'property');
+  return member.computed !== true || key?.type === 'StringLiteral' ? nameOf(key) : '';
+}
+
 /** Returns `name` for a variable, `.name` for a member, and null for everything else. */
 function targetName(node: Node | undefined): string | null {
   if (node?.type === 'Identifier') return nameOf(node);
@@ -121,6 +127,32 @@ export class CodeFlow {
     return owner && `${owner}.${memberOf(node)}`;
   }
 
+  /**
+   * Like `globalOf`, and also follows variables, destructuring and keys in brackets.
+   * @param seen the values that are being followed, because definitions can form a cycle
+   */
+  globalsOf(node: Node, seen: ReadonlySet<Node> = new Set()): string[] {
+    return this.valuesOf(node).flatMap((value) => {
+      if (seen.has(value)) return [];
+      const name = this.globalOf(value);
+      if (name !== '' && !isMember(value)) return name;
+      const [owner, key] = isMember(value) ? [child(value, 'object'), literalKeyOf(value)] : this.#pickedBy(value);
+      if (owner === undefined || key === '') return [];
+      return this.globalsOf(owner, new Set(seen).add(value)).map((it) => `${it}.${key}`);
+    });
+  }
+
+  /** Returns the object and the key from which a pattern such as `const { key } = object` has taken a variable. */
+  #pickedBy(variable: Node): [object: Node | undefined, key: string] {
+    if (variable.type !== 'Identifier') return [undefined, ''];
+    const [binding] = this.#bindingsOf(variable);
+    const [part] = binding === undefined ? [] : this.#linker.partsOf(binding);
+    const declarator = this.#localOf(variable) ?? (part && this.#sources.get(part));
+    const name = binding?.kind === 'variable' ? binding.name : nameOf(variable);
+    const property = children(child(declarator, 'id'), 'properties').find((it) => nameOf(child(it, 'value')) === name);
+    return [child(declarator, 'init'), property === undefined ? '' : keyOf(property)];
+  }
+
   /** Returns whether any code assigns to a variable with the name of this one, or to such a property. */
   isAssigned(node: Node | undefined): boolean {
     return this.#assigned.has(targetName(node));
@@ -185,6 +217,14 @@ export class CodeFlow {
     for (const callee of this.valuesOf(callback).filter(isFunction))
       this.#enter(callee, null, new Map(), search, 'calls only');
     return [...search].filter(isCall);
+  }
+
+  /** Returns the nodes that run while the modules load, also in the helpers that they call. */
+  nodesRunAtLoad(): Set<Node> {
+    const search = new Set<Node>();
+    for (const source of this.#sources.values())
+      if (this.#parts.has(source)) this.#run(source, new Map(), search, 'calls only');
+    return search;
   }
 
   /** Adds the nodes that run to `search`. */

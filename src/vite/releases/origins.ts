@@ -11,10 +11,15 @@ import type { Part } from './top-level.ts';
 export interface Use {
   /** A global or an export, with the properties that are read from it. */
   readonly name: string;
+  /** Whether a package exports it. Otherwise it is a global. */
+  readonly isImported: boolean;
   readonly node: Node | undefined;
   /** Whether the use is in a function, which loading the module need not call. */
   readonly isDeferred: boolean;
 }
+
+/** Precedes the name of a package's export, to tell it from a global. */
+const importMark = 'import ';
 
 /** What an expression can stand for: a name as in `Use`, or a namespace or an object of the project. */
 type Value = string | { readonly read: (key: string) => Value[] };
@@ -64,9 +69,12 @@ function valueOfExport({ target, link }: External): Value {
   // This package also offers each part of `Temporal` as a module of functions.
   const specifier = target.kind === 'package' ? target.record.name + target.subpath : '';
   const partOfTemporal = /^temporal-polyfill\/fns\/(\w+)$/.exec(specifier)?.[1];
-  if (partOfTemporal !== undefined) return `Temporal.${partOfTemporal.replace(/^./, (it) => it.toUpperCase())}`;
+  if (partOfTemporal !== undefined)
+    return `${importMark}Temporal.${partOfTemporal.replace(/^./, (it) => it.toUpperCase())}`;
   // The default export of a CommonJS package has all of its exports.
-  return link.imported === '*' || link.imported === 'default' ? { read: (key) => [key] } : link.imported;
+  return link.imported === '*' || link.imported === 'default'
+    ? { read: (key) => [importMark + key] }
+    : importMark + link.imported;
 }
 
 export class Origins {
@@ -82,7 +90,8 @@ export class Origins {
     const uses: Use[] = [];
     const visit = (node: Node, outer: Scope, isDeferred: boolean, isPattern: boolean): void => {
       for (const name of isPattern ? [] : this.#valuesOf(node, outer)) {
-        if (typeof name === 'string') uses.push({ name, node, isDeferred });
+        if (typeof name !== 'string') continue;
+        uses.push({ name: name.replace(importMark, ''), isImported: name.startsWith(importMark), node, isDeferred });
       }
       const scope = scopeBelow(node, outer);
       for (const key of Object.keys(node)) {

@@ -2,8 +2,7 @@
  * Finds four uses of the clock and of randomness that a seal does not make safe. The list is closed: running the
  * code, as `checkMachine` does, finds more than further patterns would.
  */
-import { CodeFlow, isCall, keyOf } from './code-flow.ts';
-import type { ReachedCode } from './reached-code.ts';
+import { type CodeFlow, isCall, keyOf } from './code-flow.ts';
 import { memberOf } from './references.ts';
 import { child, children, descendants, nameOf, type Node } from './syntax.ts';
 import type { Part } from './top-level.ts';
@@ -121,8 +120,7 @@ function soleClocksIn(flow: CodeFlow, expression: Node, seen: Set<Node>): Node[]
   return clocks.length > 0 || !alternatives.includes(null) ? clocks : null;
 }
 
-export function findPinningGaps(reached: ReachedCode): PinningGap[] {
-  const flow = new CodeFlow(reached);
+export function findPinningGaps(flow: CodeFlow): PinningGap[] {
   const gaps = new Map<string, PinningGap>();
   /** @param user the expression through which `call` has that effect */
   function report(kind: keyof typeof advice, user: Node, call: Node, use: string | null): void {

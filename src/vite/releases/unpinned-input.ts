@@ -1,6 +1,8 @@
-/** Checks a new release for the uses of clocks, randomness and date packages that a seal does not make safe. */
+/** Checks a new release for the clocks, randomness, arithmetic and date packages that a seal does not make safe. */
 import { cachingPackages, cachingRefusal } from '../../machine/environment/caching-packages.ts';
 import type { RunOptions } from '../../machine/environment/seal.ts';
+import { CodeFlow } from './code-flow.ts';
+import { findEngineDependence } from './engine-dependence.ts';
 import { Origins, type Use } from './origins.ts';
 import { findPinningGaps, type PinningGap, proposerCode } from './pinning-gaps.ts';
 import { type ReachedCode, reachedCode } from './reached-code.ts';
@@ -10,7 +12,7 @@ import { child, descendants, nameOf, type Node } from './syntax.ts';
 import { type Part, topLevelOf } from './top-level.ts';
 import type { WorkingRules } from './working-rules.ts';
 
-const pinnable = new Set(['Date.now', 'new Date()', 'Date()', 'Math.random', 'performance.now']);
+const pinnable = new Set(['Date.now', 'new Date()', 'Date()', 'Math.random', 'performance.now', 'Temporal.Now']);
 const neverPinned = new Set(['crypto.randomUUID', 'crypto.getRandomValues']);
 
 function describe({ name, member, parent }: Reference): string {
@@ -29,10 +31,15 @@ function directUsesIn(part: Part): Use[] {
   return part.references
     .map((reference) => ({ reference, name: describe(reference) }))
     .filter(({ reference, name }) => (pinnable.has(name) || neverPinned.has(name)) && isGlobal(part, reference.name))
-    .map(({ reference, name }) => ({ name, node: reference.parent, isDeferred: reference.isDeferred }));
+    .map(({ reference, name }) => ({
+      name,
+      isImported: false,
+      node: reference.parent,
+      isDeferred: reference.isDeferred,
+    }));
 }
 
-/** A polyfill of `Temporal` exports the native object where there is one, so importing it pins nothing. */
+/** A seal replaces `Now` in the global `Temporal`. A polyfill exports another object, at least in some browsers. */
 function temporalClocksIn(part: Part, origins: Origins): Use[] {
   const uses = origins.usesIn(part).filter(({ name }) => /^Temporal\.Now($|\.)/.test(name));
   return uses.map((use) => ({ ...use, name: 'Temporal.Now' }));
@@ -45,8 +52,11 @@ const pinningAdvice =
 /** @param gaps they have advice of their own, because pinning is no remedy for them */
 function refuseIn(part: Part, origins: Origins, isPinned: boolean, gaps: readonly PinningGap[]): void {
   const exempt = new Set<Node | undefined>(descendants(part.code).flatMap(proposerCode).flatMap(descendants));
-  for (const { name: use, node, isDeferred } of [...directUsesIn(part), ...temporalClocksIn(part, origins)]) {
-    const canBePinned = pinnable.has(use) && isDeferred;
+  for (const { name: use, isImported, node, isDeferred } of [
+    ...directUsesIn(part),
+    ...temporalClocksIn(part, origins),
+  ]) {
+    const canBePinned = pinnable.has(use) && isDeferred && !isImported;
     if ((canBePinned && isPinned) || exempt.has(node)) continue;
     const when = isDeferred ? '' : ' while it loads';
     const problem = `${shown(part.module.path)} is part of the rules and uses \`${use}\`${when}, which differs at each replay.`;
@@ -54,7 +64,9 @@ function refuseIn(part: Part, origins: Origins, isPinned: boolean, gaps: readonl
     if (gaps.some((gap) => gap.part === part && gap.use === use)) throw new Refusal(problem, ...texts);
     throw new Refusal(
       problem,
-      canBePinned ? pinningAdvice : "The group's seal does not cover that.",
+      canBePinned
+        ? pinningAdvice
+        : `The group's seal does not cover that${isImported ? ', only the built-in `Temporal`' : ''}.`,
       'You can use `context.wallTime` or `context.random` instead, or put the value into the command.',
       ...texts,
     );
@@ -92,7 +104,8 @@ export async function checkUnpinnedInput(
   options: RunOptions,
 ): Promise<string[]> {
   const replayed = await replayedCode(working, drafts);
-  const found = replayed.flatMap(findPinningGaps);
+  const flows = replayed.map((code) => new CodeFlow(code));
+  const found = flows.flatMap(findPinningGaps);
   // A draft can share a helper with the rules.
   const gaps = found.filter(({ text }, i) => found.findIndex((other) => other.text === text) === i);
   for (const { linker, parts } of replayed) {
@@ -100,7 +113,11 @@ export async function checkUnpinnedInput(
     for (const part of parts) refuseIn(part, origins, options.pinned, gaps);
   }
   const used = cachingPackages.filter((name) => replayed.some((code) => usesPackage(code, name)));
-  const refused = [...gaps.map(({ text }) => text), ...(options.region === 'group' ? used.map(cachingRefusal) : [])];
+  const refused = [
+    ...gaps.map(({ text }) => text),
+    ...new Set(flows.flatMap(findEngineDependence)),
+    ...(options.region === 'group' ? used.map(cachingRefusal) : []),
+  ];
   if (refused.length > 0) throw new Refusal('Nothing was released:', ...refused, `Then run ${releaseCommand} again.`);
   return options.region === 'utc' && used.includes('@internationalized/date') ? [`Warning: ${zoneCacheAdvice}`] : [];
 }

@@ -84,6 +84,27 @@ describe('an imported `Temporal.Now`', () => {
   });
 });
 
+describe('the built-in `Temporal.Now`', () => {
+  test.each([
+    ['', 'return Temporal.Now.plainDateISO().day;'],
+    ['', 'const { Now } = Temporal; return Now.instant();'],
+    ['const T = Temporal;', 'return T.Now.instant();'],
+  ])('is accepted where the seal pins it: %s %s', async (head, body) => {
+    expect(await check(projectWith(head, body))).toEqual([]);
+    await expect(check(projectWith(head, body), { pinned: false })).rejects.toThrow('Remove `pinned: false`');
+  });
+
+  test.each([
+    'const saved = Temporal.Now;',
+    'const saved = Temporal.Now.instant();',
+    'const { Now: saved } = Temporal;',
+    'const { Now: { instant: saved } } = Temporal;',
+    'const read = () => Temporal.Now.instant(), saved = read();',
+  ])('is refused while a module loads: %s', async (head) => {
+    await expect(check(projectWith(head, 'return saved;'))).rejects.toThrow('`Temporal.Now` while it loads');
+  });
+});
+
 describe('the remedy for `@internationalized/date`', () => {
   const time = `import { parseDate } from '@internationalized/date';
     export const parse = (text) => parseDate(text), most = 3;`;
