@@ -102,10 +102,10 @@ test('with access control, a newcomer is not told to wait for a member who is on
 });
 
 test('a reducer that is not deterministic is named as a cause of the divergence', async () => {
-  let calls = 0;
-  const machine = defineMachine({ ...rules, apply: () => ({ state: ++calls, result: null }) });
-  const cluster = await openCluster({ machine, members: 2 });
+  const loadedAt = (time: number) => defineMachine({ ...rules, apply: () => ({ state: time, result: null }) });
+  const cluster = await openCluster({ machine: loadedAt(1), members: 2 });
   onTestFinished(() => cluster.close());
+  await cluster.members[1]?.reload({ machine: loadedAt(2) });
   await cluster.advance(3000);
   await cluster.members[0]?.propose(null);
   await cluster.advance(3000);

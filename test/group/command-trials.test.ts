@@ -4,6 +4,7 @@ import { developmentMode } from '../../src/features/development/development-mode
 import { type ApplyContext, defineByteMachine, defineMachine, Table, trackSync } from '../../src/index.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { openCluster } from '../../toolkit/testing/index.ts';
+import { unsealed } from '../released/unsealed.ts';
 
 /** What a package gets that saves the function when it loads. */
 const { random: savedRandom } = Math;
@@ -112,6 +113,12 @@ describe('accepts', () => {
     const { ann } = await open(gameOf(play, options));
     for (const command of ['play', 'ready', 'play']) await ann.propose(command);
     expect(ann.group.state).not.toBe('ready');
+  });
+
+  test('the real clock and dice in a group that is not sealed', async () => {
+    const { ann } = await open(unsealed(gameOf(() => ({ state: [performance.now(), Math.random()] }))));
+    await ann.propose('play');
+    expect(ann.group.state).toHaveLength(2);
   });
 
   test('a rejection whose message varies', async () => {

@@ -45,15 +45,15 @@ test('predicts offline, and returns the final outcomes once they are known', asy
   expect(calls.map((call) => bob.group.predict(call))).toMatchObject([rejected, rejected, { result: 2 }]);
 });
 
-test('runs the reducer only when asked, and once for predictions and the optimistic state', async () => {
+test('takes predictions and the optimistic state from the two trials, without running the reducer again', async () => {
   const { bob, propose } = await open();
   runs = 0;
   const calls = ['a', 'a', 'b'].map((seat) => propose(seat));
   const { pending } = bob.group;
-  expect(runs).toBe(0);
+  expect(runs).toBe(6);
   const predictions = calls.map((call) => bob.group.predict(call));
   pending.forEach((entry, i) => expect(bob.group.predict(entry)).toBe(predictions[i]));
-  expect([bob.group.optimistic, runs]).toEqual([['a', 'b'], 3]);
+  expect([bob.group.optimistic, runs]).toEqual([['a', 'b'], 6]);
 });
 
 test('predicts the commands of the outbox after a reload', async () => {

@@ -41,10 +41,10 @@ type Page = Awaited<ReturnType<typeof signUp>>['ann'];
 
 const view = ({ group }: Page) => [group.status().member.halted?.code, group.state];
 
-/** Numbers each name with a counter that outlives the page. */
+/** Marks each name with a number that the module draws whenever a page loads it. */
 function withModuleVariable(): Course {
-  let count = 0;
-  const apply = (names: string[], name: string) => ({ state: [...names, `${name} ${count++}`], result: null });
+  const drawn = Math.random();
+  const apply = (names: string[], name: string) => ({ state: [...names, `${name} ${drawn}`], result: null });
   return defineMachine({ name: 'course', initial: [] as string[], apply });
 }
 
@@ -241,13 +241,12 @@ describe('C36 acceptReplay', () => {
   });
 
   test('ends the halt after a module variable, for which no right rules exist', async () => {
-    const machine = withModuleVariable();
-    const { cluster, ann, deploy } = await signUp(machine);
-    await deploy(machine);
+    const { cluster, ann, deploy } = await signUp(withModuleVariable());
+    await deploy(withModuleVariable());
     const [code, state] = view(ann);
     expect(code).toBe('DIVERGED');
     await cluster.wait(ann.group.acceptReplay());
-    await deploy(machine);
+    await deploy(withModuleVariable());
     expect(view(ann)).toEqual([undefined, state]);
   });
 

@@ -7,6 +7,7 @@ import type { ApplyContext } from '../../../src/machine/machine.ts';
 import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { withRegion } from '../../../src/machine/environment/region.ts';
 import { checkMachine } from '../../../src/machines/check-machine.ts';
+import { CommandTrials } from '../../../src/member/commands/command-trials.ts';
 import { signalingUrl, Tabs } from '../../host/tabs.ts';
 import { collectWarnings } from '../../warnings.ts';
 
@@ -152,6 +153,9 @@ test('the trials of development mode change neither the state nor its random num
   const state = await develop(machineOf([rule]), [0, 0]);
   expect(causes()).toHaveLength(2);
   vi.stubEnv('NODE_ENV', 'production');
+  // The reference runs without any trial, and the sender's would refuse the shuffle.
+  const admit = vi.spyOn(CommandTrials.prototype, 'admit').mockImplementation((_payload, _time, add) => add());
+  onTestFinished(() => admit.mockRestore());
   expect(await develop(machineOf([rule]), [0, 0])).toEqual(state);
 });
 

@@ -154,12 +154,12 @@ test('a state of over 8 MiB is not copied', async () => {
   expect([await propose('ask'), warnings]).toEqual([1, []]);
 });
 
-test('production runs a command once, without a warning', async () => {
+test("production runs a command once after its sender's two trials, without a warning", async () => {
   vi.stubEnv('NODE_ENV', 'production');
   const ask = vi.fn<Ask>(position);
   const { propose } = await open(game(ask));
   await propose('ask');
-  expect([warnings, ask.mock.calls.length]).toEqual([[], 1]);
+  expect([warnings, ask.mock.calls.length]).toEqual([[], 3]);
 });
 
 function objectsOf(value: unknown): unknown[] {

@@ -62,10 +62,11 @@ test('retains the newest 50 commands, and lists earlier ones without a diff if t
 
 test('does not show the replay of a nondeterministic reducer', async () => {
   const tabs = new Tabs();
-  let next = 0;
-  const machine = defineMachine({ name: 'impure', initial: 0, apply: () => ({ state: ++next, result: next }) });
+  let outside = 1;
+  const machine = defineMachine({ name: 'impure', initial: 0, apply: () => ({ state: outside, result: outside }) });
   const group = await tabs.opened(tabs.open(0).create(machine, signalingUrl));
   await tabs.outcome(group.propose('a'));
+  outside = 2;
   expect(await record(tabs, group)(1)).toEqual([`${author} (you): "a" > 1; unknown`]);
 });
 

@@ -4,13 +4,22 @@ import { defineMachine, Table } from '../../../src/index.ts';
 import { openCluster } from '../../../toolkit/testing/index.ts';
 import { threeOf } from './members.ts';
 
-/** Returns a machine whose rows hold whatever `outside` returns. */
-const storing = (outside: () => unknown) =>
+/** Returns a machine whose rows hold a value that its module has computed. */
+const storing = (outside: unknown) =>
   defineMachine({
     name: 'rounds',
     initial: { rounds: new Table<string, { endsAt: unknown }>() },
-    apply: ({ rounds }, id: string) => ({ state: { rounds: rounds.set(id, { endsAt: outside() }) }, result: null }),
+    apply: ({ rounds }, id: string) => ({ state: { rounds: rounds.set(id, { endsAt: outside }) }, result: null }),
   });
+
+/** Opens three members, each of which stores its own value. */
+async function openStoring(ofA: unknown, ofB: unknown, ofC: unknown) {
+  const group = await openCluster({ machine: storing(ofA) });
+  const [, b, c] = threeOf(group);
+  await b.reload({ machine: storing(ofB) });
+  await c.reload({ machine: storing(ofC) });
+  return group;
+}
 
 const counter = { name: 'counter', initial: 0, apply: (n: number, _: null) => ({ state: n + 1, result: null }) };
 const first = defineMachine(counter);
@@ -19,8 +28,8 @@ const second = defineMachine({ ...counter, version: 2, previous: first });
 const failureOf = (wait: Promise<void>): Promise<string> => wait.then(() => 'agreed', String);
 
 test('reports the halt, the first difference and the clock as the cause, long before the timeout', async () => {
-  let now = Date.UTC(2030, 0);
-  const group = await openCluster({ machine: storing(() => now++) });
+  const now = Date.UTC(2030, 0);
+  const group = await openStoring(now, now + 1, now + 2);
   await group.advance(3000);
   await threeOf(group)[0].propose('one');
   const start = group.now();
@@ -35,8 +44,7 @@ test('reports the halt, the first difference and the clock as the cause, long be
 });
 
 test('compares states of the same index when commands have followed the halt', async () => {
-  let outside = 0;
-  const group = await openCluster({ machine: storing(() => outside++) });
+  const group = await openStoring(0, 1, 2);
   const [a, b, c] = threeOf(group);
   await group.advance(3000);
   await a.propose('z');
@@ -46,8 +54,7 @@ test('compares states of the same index when commands have followed the halt', a
 });
 
 test('reports a difference that halts nobody when it times out', async () => {
-  let calls = 0;
-  const group = await openCluster({ machine: storing(() => (calls++ === 0 ? 0 : -0)) });
+  const group = await openStoring(0, -0, -0);
   await threeOf(group)[0].propose('one');
   const failure = await failureOf(group.untilConverged({ timeoutMs: 3000 }));
   expect(failure).toMatch(
@@ -64,15 +71,13 @@ test('does not call a member that only lags behind different', async () => {
 });
 
 test("waits for a member that repairs itself from the group's state", async () => {
-  let value = 'agreed';
-  const group = await openCluster({ machine: storing(() => value) });
+  const group = await openCluster({ machine: storing('agreed') });
   const [a, , c] = threeOf(group);
   await a.propose('one');
   await group.untilConverged();
   await group.slow(a, c, 1500);
   await group.slow(threeOf(group)[1], c, 1500);
-  value = 'replayed';
-  await c.reload();
+  await c.reload({ machine: storing('replayed') });
   await group.until('c halts', ({ member }) => member.halted?.code === 'DIVERGED', [c]);
   await group.untilConverged();
   expect((await c.state()).rounds.get('one')).toEqual({ endsAt: 'agreed' });

@@ -263,6 +263,14 @@ describe('runChaos with a machine', () => {
     expect(explanation).toContain('not deterministic');
   });
 
+  test('fails if a member has refused a command because two runs differed', async () => {
+    let calls = 0;
+    const apply = (applied: number) => ({ state: applied + 1, result: applied < 3 ? 0 : ++calls });
+    const machine = defineMachine({ name: 'impure', initial: 0, apply });
+    const short = { ...run, durationMs: 1000, machine, command: () => null };
+    await expect(runChaos(await openCluster({ machine }), short)).rejects.toThrow('differ in result');
+  });
+
   test('refuses other versions, and machines without a reducer', async () => {
     const machine = defineMachine({ ...bankOptions, version: 2, previous: bank });
     const group = await openCluster({ machine: bank });
