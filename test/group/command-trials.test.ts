@@ -36,7 +36,7 @@ async function open<State, Command, Result>(machine: MachineDefinition<State, Co
 const cards = Array.from({ length: 20 }, (_, card) => card);
 let calls = 0;
 
-describe('refuses', () => {
+describe('C50 the sender refuses', () => {
   test.each<[string, string, Play]>([
     ['a saved `Math.random`', 'state.deck[0]', () => ({ state: { deck: [savedRandom()] } })],
     ['a variable of the module', 'state.get("a")', () => ({ state: new Table([['a', ++calls]]) })],
@@ -98,7 +98,7 @@ describe('refuses', () => {
   });
 });
 
-describe('accepts', () => {
+describe('C50 the sender accepts', () => {
   const byRank = (a: number, b: number): number => (a % 3) - (b % 3);
 
   test.each<[string, Play, object?]>([

@@ -18,7 +18,7 @@ const gate = (allows: (context: ApplyContext) => boolean) =>
     },
   });
 
-describe.each(['production', 'development'])('in %s', (mode) => {
+describe.each(['production', 'development'])('C51 `submit` in %s', (mode) => {
   async function play(allows: (context: ApplyContext) => boolean) {
     vi.stubEnv('NODE_ENV', mode);
     onTestFinished(() => void vi.unstubAllEnvs());
