@@ -1,7 +1,7 @@
 /** One run of the plan `personal-links`: random steps, each followed by a comparison with the model. */
 import { currentBuild } from './builds.ts';
 import type { Club } from './club.ts';
-import { recoverySteps } from './recovery-steps.ts';
+import { mergeAcrossSeal, recoverySteps } from './recovery-steps.ts';
 import { hasEnded } from './register.ts';
 import { admit, type ClubStep, hasLink, loseAndReturn, saveLink, tryEndedLink, userSteps } from './user-steps.ts';
 
@@ -14,8 +14,9 @@ export async function playPersonalLinks(club: Club): Promise<void> {
   await server?.untilServing();
   await admit(club, firstBuild);
   await admit(club, firstBuild);
-  // The group stays unsealed until its owner's page is updated.
-  if (firstBuild !== currentBuild && dice.chance(0.5)) {
+  if (firstBuild !== currentBuild) {
+    // The group stays unsealed until its owner's page is updated, so only now can a server return to before the seal.
+    if (server !== null && dice.chance(0.5)) await mergeAcrossSeal(club);
     club.owner.update();
     await saveLink(club, club.owner);
   }

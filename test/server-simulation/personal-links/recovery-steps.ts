@@ -164,7 +164,7 @@ function rollVolumeBack(club: Club): Promise<void> {
  * The server returns to a copy from before the seal, and accepts commands from a page that has missed all since. Either
  * history is sealed: that page's if it is the owner's. The merge must not run the sealed commands unsealed.
  */
-async function mergeAcrossSeal(club: Club): Promise<void> {
+export async function mergeAcrossSeal(club: Club): Promise<void> {
   const { scheduler, dice, report, owner } = club;
   const server = serverOf(club);
   const stale = dice.chance(0.6) ? owner : club.pick(isNoOwner);
