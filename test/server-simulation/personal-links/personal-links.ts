@@ -16,7 +16,10 @@ export async function playPersonalLinks(club: Club): Promise<void> {
   await admit(club, firstBuild);
   if (firstBuild !== currentBuild) {
     // The group stays unsealed until its owner's page is updated, so only now can a server return to before the seal.
-    if (server !== null && dice.chance(0.5)) await mergeAcrossSeal(club);
+    if (server !== null && dice.chance(0.5)) {
+      await mergeAcrossSeal(club);
+      await club.check();
+    }
     club.owner.update();
     await saveLink(club, club.owner);
   }
