@@ -6,6 +6,7 @@ import { convertPayload } from '../define/command-conversion.ts';
 import { bodyAt, decodePayload } from '../log/log-command.ts';
 import type { CommandOutcome, LogPosition, MachineDefinition, MachineInstance } from '../machine.ts';
 import type { Seal } from '../environment/seal.ts';
+import { inBatch } from '../environment/rules-batch.ts';
 import { runRules } from '../environment/run-rules.ts';
 import { type GuessedCommand, type GuessedRun, runGuessed } from './guessed-run.ts';
 import { differenceOfSecondRun } from './second-run.ts';
@@ -111,16 +112,20 @@ export class OptimisticPreview<State> {
    * run only once, because they are not pinned here, and may read the real clock.
    */
   applyTwice(bytes: Uint8Array, position: LogPosition, isClockDoubtful = false): TriedCommand {
-    return runRules({ seal: this.seal, isPrediction: true }, () => {
-      const command = this.#prepare(bytes, position);
-      if (command === null) return { ...notPreviewed, difference: null };
-      // With `pinned: false`, correct rules may read the real clock.
-      const twin = this.#definition.pinningOf?.(command.version) === 'own' ? this.#instance.fork?.() : undefined;
-      const run = runGuessed(this.#instance, command);
-      const first = { outcome: run.outcome, state: this.#instance.plainState?.() };
-      const difference = twin === undefined ? null : differenceOfSecondRun(first, twin, command);
-      return { ...this.#predict(command, run, isClockDoubtful), difference };
-    });
+    const call = { seal: this.seal, isPrediction: true };
+    // Replacing the globals costs more than an ordinary reducer, so the two runs share that.
+    return inBatch(() => runRules(call, () => this.#applyTwice(bytes, position, isClockDoubtful)));
+  }
+
+  #applyTwice(bytes: Uint8Array, position: LogPosition, isClockDoubtful: boolean): TriedCommand {
+    const command = this.#prepare(bytes, position);
+    if (command === null) return { ...notPreviewed, difference: null };
+    // With `pinned: false`, correct rules may read the real clock.
+    const twin = this.#definition.pinningOf?.(command.version) === 'own' ? this.#instance.fork?.() : undefined;
+    const run = runGuessed(this.#instance, command);
+    const first = { outcome: run.outcome, state: this.#instance.plainState?.() };
+    const difference = twin === undefined ? null : differenceOfSecondRun(first, twin, command);
+    return { ...this.#predict(command, run, isClockDoubtful), difference };
   }
 
   /** Converts a payload for the copy, and advances the group time. Returns null if it is no command that can run. */

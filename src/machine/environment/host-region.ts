@@ -56,11 +56,11 @@ export function isHostRegion({ timeZone, locale }: GroupRegion): boolean {
 }
 
 /** Runs a synchronous action, during which the host's region cannot change, and is looked up only once. */
-export function withSteadyRegion(action: () => void): void {
+export function withSteadyRegion<Value>(action: () => Value): Value {
   const outer = steady;
   steady ??= {};
   try {
-    action();
+    return action();
   } finally {
     steady = outer;
   }

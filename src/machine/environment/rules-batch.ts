@@ -16,12 +16,12 @@ export type SetUp = 'pins' | 'pins-and-region';
 let isInBatch = false;
 let kept: { readonly setUp: SetUp; readonly replacements: Replacements; isIntact?: () => boolean } | null = null;
 
-/** Runs a synchronous action that applies entries. It must call `restoreGlobals` before it calls a listener. */
-export function inBatch(action: () => void): void {
+/** Runs a synchronous action that runs commands. It must call `restoreGlobals` before it calls a listener. */
+export function inBatch<Value>(action: () => Value): Value {
   const wasInBatch = isInBatch;
   isInBatch = true;
   try {
-    withSteadyRegion(action);
+    return withSteadyRegion(action);
   } finally {
     isInBatch = wasInBatch;
     restoreGlobals();
