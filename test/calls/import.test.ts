@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 
 test('the library can be imported without browser globals, as on a server or in a unit test', async () => {
-  // Node 21 has a navigator of its own.
+  // Node has a navigator of its own.
   vi.stubGlobal('navigator', undefined);
   expect(await import('../../src/index.ts')).toHaveProperty('defineMachine');
 });

@@ -43,7 +43,7 @@ export class NotPlain extends TypeError {
 /** Objects with more fields than this are marked as canonical in a `WeakMap` instead of with private fields. */
 const manyFields = 32;
 
-/** V8 stores an object with more fields than this as a hash table, which it cannot copy or list in one step. */
+/** V8 stores an object with more fields than this as a hash table, whose values it cannot list in one step. */
 const maxFastFields = 1020;
 
 /** A shorter array is visited whole, without comparing it to the previous state. */
@@ -424,11 +424,8 @@ function isLargeAndFast(fieldCount: number): boolean {
 
 function copyOfRecord(value: Fields): Fields {
   if (Object.getPrototypeOf(value) === null) return Object.assign(Object.create(null), value) as Fields;
-  // In Node 20, a spread copies 1,000 fields in 3 µs instead of 300 µs, until that expression has seen more than four
-  // sets of keys. Other objects must therefore not share it. A getter can change the keys, so they are only counted.
-  if (isLargeAndFast(Object.keys(value).length)) return { ...value };
-  // Otherwise prefer `Object.assign`: in V8, marking its result takes 0.1 µs, versus 3 µs for a spread copy. Spread
-  // only if there is an own `__proto__` field, which `Object.assign` would set as the prototype.
+  // Prefer `Object.assign`: in V8, marking its result takes 0.1 µs, versus 3 µs for a spread copy. Spread only if
+  // there is an own `__proto__` field, which `Object.assign` would set as the prototype.
   return Object.hasOwn(value, '__proto__') ? { ...value } : Object.assign({}, value);
 }
 
