@@ -163,11 +163,12 @@ test.each<[string, InlineConfig]>([
 });
 
 test.each([
-  ['8.0.8', false],
-  ['8.1.0', false],
-  ['8.2.0', true],
+  [undefined, false],
+  ['7.10.0', false],
+  ['8.3.9', false],
+  ['8.4.0', true],
   ['8.10.0', true],
-])('adds package files only where Vite keeps lazy code lazy: %s', (viteVersion, isAdded) => {
+])('adds package files only in a supported version of Vite: %s', (viteVersion, isAdded) => {
   interface Hook {
     handler: (this: object, argument: object) => object;
   }
@@ -177,7 +178,7 @@ test.each([
   plugin.options.handler({ input: 'index.html' });
   const output = plugin.outputOptions.handler.call({ meta: { rolldownVersion: '1.0.0', viteVersion } }, {});
   expect('codeSplitting' in output).toBe(isAdded);
-  expect(warnings.join().includes('needs Vite 8.2')).toBe(!isAdded);
+  expect(warnings.join().includes('needs Vite 8.4')).toBe(!isAdded);
 });
 
 test('adds no script without `url`, and nothing to the build of a server', async () => {

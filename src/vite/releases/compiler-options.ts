@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { isViteSupported, oldestVite } from '../vite-version.ts';
 import { findPackage } from './packages.ts';
 import { reasonOf, Refusal, shown } from './refusal.ts';
 
@@ -18,7 +19,6 @@ export interface CompilerConfig {
   readonly root: string;
   readonly tsconfig?: string | undefined;
   readonly oxc?: object | false | undefined;
-  readonly esbuild?: object | false | undefined;
 }
 
 type Transform = (code: string, path: string, options: object, map: undefined, config: object) => Promise<Output>;
@@ -28,27 +28,30 @@ interface Output {
 }
 
 interface Vite {
-  /** Since Vite 8. */
-  readonly transformWithOxc?: Transform;
-  readonly transformWithEsbuild: Transform;
+  readonly version: string;
+  readonly transformWithOxc: Transform;
 }
 
 /** Returns whether Vite compiles a file. It takes plain JavaScript as it is. */
 export const isCompiled = (path: string): boolean => /\.(m?ts|[jt]sx)$/.test(path);
 
-/** Returns the project's own Vite; null if it is not installed. */
+/**
+ * Returns the project's own Vite; null if it is not installed.
+ * @throws Refusal if it is too old
+ */
 export async function importVite(from: string): Promise<unknown> {
   const folder = findPackage('vite', from);
-  return folder === null ? null : import(/* @vite-ignore */ pathToFileURL(join(folder, 'dist/node/index.js')).href);
+  if (folder === null) return null;
+  const vite = (await import(/* @vite-ignore */ pathToFileURL(join(folder, 'dist/node/index.js')).href)) as Vite;
+  if (isViteSupported(vite.version)) return vite;
+  throw new Refusal(
+    `Releases need Vite ${oldestVite} or newer, but ${vite.version} is installed. Update it, and try again.`,
+  );
 }
 
 async function compile(vite: Vite, config: CompilerConfig, path: string, sample: string): Promise<string> {
-  const { oxc, esbuild, tsconfig } = config;
-  const own = vite.transformWithOxc ? { ...oxc, tsconfig, lang: 'tsx' } : { ...esbuild, loader: 'tsx' };
-  const transform = vite.transformWithOxc ?? vite.transformWithEsbuild;
-  const unminified = { minify: false, minifyIdentifiers: false, minifySyntax: false, minifyWhitespace: false };
-  const options = { ...own, ...unminified, target: 'esnext', sourcemap: false };
-  return (await transform(sample, path.replaceAll('\\', '/'), options, undefined, config)).code;
+  const options = { ...config.oxc, tsconfig: config.tsconfig, lang: 'tsx', target: 'esnext', sourcemap: false };
+  return (await vite.transformWithOxc(sample, path.replaceAll('\\', '/'), options, undefined, config)).code;
 }
 
 function jsxOptionsOf(code: string): CompilerOptions {

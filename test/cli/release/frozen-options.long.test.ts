@@ -1,6 +1,6 @@
-/** A release compiles as its working files did, in a Vite with Oxc and in one with esbuild. */
+/** A release compiles as its working files did. */
 import { mkdirSync, symlinkSync } from 'node:fs';
-import { describe, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type * as Vite from 'vite';
 import { at } from '../../../scripts/shared/pages.ts';
 import { checkClassOptions, importVite } from '../../../src/vite/releases/compiler-options.ts';
@@ -44,52 +44,55 @@ const layouts: Readonly<Record<string, Files>> = {
 
 async function run(project: FrozenProject, file: string): Promise<unknown> {
   const vite = (await importVite(project.root)) as typeof Vite;
-  const build = { ssr: file, rollupOptions: { output: { entryFileNames: 'out.mjs' } } };
+  const build = { ssr: file, rolldownOptions: { output: { entryFileNames: 'out.mjs' } } };
   await vite.build({ root: project.root, configFile: false, logLevel: 'silent', build });
   const url = `data:text/javascript;base64,${btoa(project.read('dist/out.mjs'))}`;
   return ((await import(url)) as { machine: unknown }).machine;
 }
 
-describe.each(['vite', 'vitepress/node_modules/vite'])('%s', (vite) => {
-  // Vite caches configurations by their paths, so each state of a project gets a new folder.
-  function projectOf(files: Files): FrozenProject {
-    const project = new FrozenProject({ 'src/rules.ts': rules, ...files });
-    mkdirSync(project.at('node_modules'));
-    symlinkSync(at(`node_modules/${vite}`), project.at('node_modules/vite'), 'junction');
-    return project;
+// Vite caches configurations by their paths, so each state of a project gets a new folder.
+function projectOf(files: Files, vite = 'vite'): FrozenProject {
+  const project = new FrozenProject({ 'src/rules.ts': rules, ...files });
+  mkdirSync(project.at('node_modules'));
+  symlinkSync(at(`node_modules/${vite}`), project.at('node_modules/vite'), 'junction');
+  return project;
+}
+
+test.each(Object.entries(layouts))('keeps the behaviour of a project with %s', async (_, files) => {
+  const project = projectOf(files);
+  const expected = await run(project, 'src/rules.ts');
+  const id = await project.freeze();
+  for (const value of [true, false]) {
+    const later = projectOf({ ...files, ...project.snapshot('releases'), 'tsconfig.json': fields(value) });
+    expect(await run(later, `releases/${id}/rules.ts`)).toEqual(expected);
+    expect(await later.check()).toBe(id);
   }
+});
 
-  test.each(Object.entries(layouts))('keeps the behaviour of a project with %s', async (_, files) => {
-    const project = projectOf(files);
-    const expected = await run(project, 'src/rules.ts');
-    const id = await project.freeze();
-    for (const value of [true, false]) {
-      const later = projectOf({ ...files, ...project.snapshot('releases'), 'tsconfig.json': fields(value) });
-      expect(await run(later, `releases/${id}/rules.ts`)).toEqual(expected);
-      expect(await later.check()).toBe(id);
-    }
-  });
+test.each([
+  { jsx: 'react-jsx', jsxImportSource: 'preact' },
+  { jsx: 'react', jsxFactory: 'h', jsxFragmentFactory: 'Fragment' },
+])('copies the options of JSX for $jsx', async (compilerOptions) => {
+  const project = projectOf({ 'tsconfig.json': tsconfig(compilerOptions), 'src/rules.tsx': rules });
+  project.file = 'src/rules.tsx';
+  const id = await project.freeze();
+  expect(JSON.parse(project.read(`releases/${id}/tsconfig.json`))).toMatchObject({ compilerOptions });
+});
 
-  test.each([
-    { jsx: 'react-jsx', jsxImportSource: 'preact' },
-    { jsx: 'react', jsxFactory: 'h', jsxFragmentFactory: 'Fragment' },
-  ])('copies the options of JSX for $jsx', async (compilerOptions) => {
-    const project = projectOf({ 'tsconfig.json': tsconfig(compilerOptions), 'src/rules.tsx': rules });
-    project.file = 'src/rules.tsx';
-    const id = await project.freeze();
-    expect(JSON.parse(project.read(`releases/${id}/tsconfig.json`))).toMatchObject({ compilerOptions });
-  });
+test("refuses a build in which the release's options are overridden or deleted", async () => {
+  const project = projectOf({ 'tsconfig.json': fields(false) });
+  const id = await project.freeze();
+  const later = projectOf({ ...project.snapshot('releases'), 'tsconfig.json': fields(true) });
+  const refusal = 'was released with "useDefineForClassFields": false';
 
-  test("refuses a build in which the release's options are overridden or deleted", async () => {
-    const project = projectOf({ 'tsconfig.json': fields(false) });
-    const id = await project.freeze();
-    const later = projectOf({ ...project.snapshot('releases'), 'tsconfig.json': fields(true) });
-    const refusal = 'was released with "useDefineForClassFields": false';
+  const { folder, classOptions } = await readRelease(project.at(`releases/${id}`));
+  const config = { root: project.root, tsconfig: later.at('tsconfig.json') };
+  await expect(checkClassOptions(config, folder, classOptions)).rejects.toThrow(refusal);
+  later.remove(`releases/${id}/tsconfig.json`);
+  await expect(later.check()).rejects.toThrow(refusal);
+});
 
-    const { folder, classOptions } = await readRelease(project.at(`releases/${id}`));
-    const config = { root: project.root, tsconfig: later.at('tsconfig.json'), esbuild: { tsconfigRaw: fields(true) } };
-    await expect(checkClassOptions(config, folder, classOptions)).rejects.toThrow(refusal);
-    later.remove(`releases/${id}/tsconfig.json`);
-    await expect(later.check()).rejects.toThrow(refusal);
-  });
+test('refuses a version of Vite whose options it cannot measure', async () => {
+  const project = projectOf({}, 'vitepress/node_modules/vite');
+  await expect(project.freeze()).rejects.toThrow(/Releases need Vite 8.4 or newer, but 5\.\S+ is installed/);
 });

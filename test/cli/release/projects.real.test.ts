@@ -31,7 +31,7 @@ const aliased = {
   'src/limit/data.json': '{ "limit": 3 }',
 };
 
-test.each(['5.4', '6', '7', '8'])('Vite %s gives the same fingerprint, through aliases and JSON', async (version) => {
+test.each(['8.4.0', 'latest'])('Vite %s gives the same fingerprint, through aliases and JSON', async (version) => {
   const project = new ToolProject(aliased);
   const early = await project.build();
   project.link('vite', (await download(`vite@${version}`)).at('node_modules/vite'));

@@ -157,7 +157,7 @@ async function createOrigin(): Promise<ProjectFolder> {
   for (const path of ['src', 'e2e', 'playwright.config.ts']) created.remove(path);
   created.write({ 'src/board.ts': ledgerSource });
   const library = "lib: { entry: 'src/board.ts', formats: ['es'], fileName: 'main' }";
-  created.edit('vite.config.ts', 'build: {', `build: { ${library}, rollupOptions: { external: ['flotilla'] },`);
+  created.edit('vite.config.ts', 'build: {', `build: { ${library}, rolldownOptions: { external: ['flotilla'] },`);
   created.edit('vite.config.ts', 'offline({', '// offline({');
   created.commit();
   const origin = new ProjectFolder();

@@ -48,7 +48,7 @@ export const configSource = `import { releases } from 'flotilla/vite';
 
 export default {
   plugins: [releases('src/board.ts')],
-  build: { lib: { entry: 'src/main.js', formats: ['es'], fileName: 'main' }, rollupOptions: { external: ['flotilla'] } },
+  build: { lib: { entry: 'src/main.js', formats: ['es'], fileName: 'main' }, rolldownOptions: { external: ['flotilla'] } },
 };
 `;
 

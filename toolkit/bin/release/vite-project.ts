@@ -133,7 +133,7 @@ export class ViteProject {
       logLevel: 'silent',
       css: { postcss: {} },
       ssr: { noExternal: true },
-      build: { ssr: entry, outDir: 'out', target: 'node26', rollupOptions: options },
+      build: { ssr: entry, outDir: 'out', target: 'node26', rolldownOptions: options },
     });
     return import(/* @vite-ignore */ pathToFileURL(join(folder, 'out', bundle)).href);
   }
