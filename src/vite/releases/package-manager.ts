@@ -8,8 +8,10 @@ export interface PackageManager {
   readonly add: string;
   /** Installs the packages of the lock file again. */
   readonly reinstall: string;
-  /** Returns the field of `package.json` that fixes the versions below one package. */
-  overrides(parent: Parent, pins: readonly (readonly [name: string, version: string])[]): object;
+  /** The file that has the overrides. */
+  readonly settingsFile: string;
+  /** Returns the line of that file which fixes the versions below one package. */
+  overrides(parent: Parent, pins: Pins): string;
 }
 
 interface Parent {
@@ -18,10 +20,17 @@ interface Parent {
   readonly spec: string;
 }
 
+type Pins = readonly (readonly [name: string, version: string])[];
+
+/** Returns the pins as JSON, which is also YAML, with a prefix before each name. */
+const prefixed = (prefix: string, pins: Pins): string =>
+  JSON.stringify(Object.fromEntries(pins.map(([name, version]) => [prefix + name, version])));
+
 const npm: PackageManager = {
   add: 'npm install -E',
   reinstall: 'npm ci',
-  overrides: ({ as }, pins) => ({ overrides: { [as]: Object.fromEntries(pins) } }),
+  settingsFile: 'package.json',
+  overrides: ({ as }, pins) => `"overrides":${JSON.stringify({ [as]: Object.fromEntries(pins) })}`,
 };
 
 const byLockFile: Readonly<Record<string, PackageManager>> = {
@@ -29,16 +38,14 @@ const byLockFile: Readonly<Record<string, PackageManager>> = {
   'pnpm-lock.yaml': {
     add: 'pnpm add -E',
     reinstall: 'pnpm install --force',
-    overrides: ({ spec }, pins) => ({
-      pnpm: { overrides: Object.fromEntries(pins.map(([name, version]) => [`${spec}>${name}`, version])) },
-    }),
+    settingsFile: 'pnpm-workspace.yaml',
+    overrides: ({ spec }, pins) => `overrides: ${prefixed(`${spec}>`, pins)}`,
   },
   'yarn.lock': {
     add: 'yarn add -E',
     reinstall: 'yarn install',
-    overrides: ({ as }, pins) => ({
-      resolutions: Object.fromEntries(pins.map(([name, version]) => [`${as}/${name}`, version])),
-    }),
+    settingsFile: 'package.json',
+    overrides: ({ as }, pins) => `"resolutions":${prefixed(`${as}/`, pins)}`,
   },
 };
 

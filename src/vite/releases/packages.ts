@@ -153,8 +153,8 @@ function explainDifference(
   const pins = lacking.map((key) => key.split(/(?<=.)@/, 2) as [string, string]);
   return new Refusal(
     `${user} needs ${spec} with ${lacking.join(', ')}, but other versions of these are installed.`,
-    `Restore the lock file, and run \`${manager.reinstall}\`. Or add this to package.json, and install again:`,
-    `  ${JSON.stringify(manager.overrides({ as, spec }, pins)).slice(1, -1)}`,
+    `Restore the lock file, and run \`${manager.reinstall}\`. Or add this to ${manager.settingsFile}, and install again:`,
+    `  ${manager.overrides({ as, spec }, pins)}`,
     `Then run ${releaseCommand}.`,
   );
 }

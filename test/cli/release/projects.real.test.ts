@@ -178,7 +178,7 @@ let firstId: string | undefined;
 
 test.each([
   ['npm', ['npm'], ['install', '-E']],
-  ['pnpm', ['npm', 'exec', '--yes', '--', 'pnpm@10.34.11'], ['add', '-E']],
+  ['pnpm', ['npm', 'exec', '--yes', '--', 'pnpm@12.32.0'], ['add', '-E']],
 ])('%s follows the advice after an update of a package, and of its dependency', async (name, [, ...manager], add) => {
   // The advice is for a developer's computer. In CI, pnpm refuses to change its lockfile.
   vi.stubEnv('CI', 'false');
@@ -190,22 +190,24 @@ test.each([
     'src/limit.js': "import ms from 'humanize-ms'; export const limit = ms('3ms');",
   });
   const install = (...args: readonly string[]): Promise<string> => npmIn(project.at('..'), ...manager, ...args);
-  const addToManifest = (fields: object): void =>
-    project.write({
-      '../package.json': JSON.stringify({ ...(JSON.parse(project.read('../package.json')) as object), ...fields }),
-    });
+  const override = (line: string): void => {
+    if (name === 'pnpm') return project.write({ '../pnpm-workspace.yaml': line });
+    const manifest = JSON.parse(project.read('../package.json')) as object;
+    project.write({ '../package.json': JSON.stringify({ ...manifest, ...(JSON.parse(`{${line}}`) as object) }) });
+  };
   const addOverrides = async (): Promise<void> => {
-    const [overrides = ''] = /"(overrides|pnpm)":.*/.exec(await project.refusedBuild()) ?? [];
-    addToManifest(JSON.parse(`{${overrides}}`) as object);
+    const [, file, line = ''] = /add this to (\S+),.*\n +(.*)/.exec(await project.refusedBuild()) ?? [];
+    expect(file).toBe(name === 'npm' ? 'package.json' : 'pnpm-workspace.yaml');
+    override(line);
     await install('install');
   };
-  const pin = (ms: string): object => (name === 'npm' ? { overrides: { ms } } : { pnpm: { overrides: { ms } } });
-  addToManifest(pin('2.1.2'));
+  const pin = (ms: string): void => override(`"overrides": { "ms": "${ms}" }`);
+  pin('2.1.2');
   await install(...add, 'humanize-ms@1.2.0');
   const first = await project.deploy();
   expect(idOf(first), 'the same with each package manager').toBe((firstId ??= idOf(first)));
 
-  addToManifest(pin('2.1.3'));
+  pin('2.1.3');
   await install('update');
   await addOverrides();
   expect(idOf(await project.build())).toBe(idOf(first));
