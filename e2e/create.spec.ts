@@ -84,8 +84,7 @@ test('the starter passes its tests after a release, and updates its copy of the 
 test('the starter with --hosted does the same with pnpm @long', async () => {
   test.setTimeout(600_000);
   const project = await createUninstalledProject('--hosted');
-  // This is the last major version for Node 20. Later ones are strict about install scripts by default.
-  const pnpm = ['npx', '--yes', 'pnpm@10.34.11', '--config.strict-dep-builds=true'] as const;
+  const pnpm = ['npx', '--yes', 'pnpm@12.32.0'] as const;
   try {
     expect(read(project, 'worker.js').toString()).toContain('hostingWorker()');
     await project.run(...pnpm, 'install', '--prefer-offline');

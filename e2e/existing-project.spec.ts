@@ -13,7 +13,7 @@ import { at } from '../scripts/shared/pages.ts';
 import { blockOf } from './example.ts';
 import { expect, test } from './fixtures.ts';
 
-const generator = 'create-vite@9.4.1';
+const generator = 'create-vite@9.4.2';
 const guide = 'docs/guides/vue-and-svelte.md';
 
 /** In CI, `flotilla release` only checks. Vite has set NODE_ENV for the builds of other tests. */

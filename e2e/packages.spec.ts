@@ -237,7 +237,7 @@ const bundlers: Readonly<Record<string, (project: string) => void>> = {
     buildSync({ ...options, absWorkingDir: project, entryPoints: ['main.js'], outdir: 'dist' });
   },
   webpack(project) {
-    run(project, 'npm', 'install', ...quickly, 'webpack@5', 'webpack-cli@6');
+    run(project, 'npm', 'install', ...quickly, 'webpack@5', 'webpack-cli@8');
     const options = ['--mode', 'production', '--output-public-path', '/', '--no-performance', '--fail-on-warnings'];
     run(project, join(project, 'node_modules/.bin/webpack'), './main.js', ...options);
   },

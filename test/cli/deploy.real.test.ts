@@ -13,9 +13,9 @@ import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { type Files, ProjectFolder } from '../vite/releases/project-folder.ts';
 
 const managers = {
-  npm10: ['npm@10.8.2', 'bin/npm-cli.js'],
-  npm11: ['npm@11.19.1', 'bin/npm-cli.js'],
-  pnpm10: ['pnpm@10.34.11', 'bin/pnpm.cjs'],
+  npm11: ['npm@11.21.3', 'bin/npm-cli.js'],
+  npm12: ['npm@12.2.3', 'bin/npm-cli.js'],
+  pnpm12: ['pnpm@12.32.0', 'bin/pnpm.mjs'],
   yarn1: ['yarn@1.22.22', 'bin/yarn.js'],
 } as const;
 
@@ -47,7 +47,7 @@ function projectWith(manager: keyof typeof managers, { npmrc = '', variables }: 
   writeFileSync(join(bin, 'npx'), '#!/bin/sh\nshift\necho "$*" | sed "s/^-- //; s/^wrangler@4/wrangler/"\n', {
     mode: 0o755,
   });
-  writeFileSync(join(bin, 'flotilla'), `#!/bin/sh\nexec node "${flotilla}" "$@"\n`, {
+  writeFileSync(join(bin, 'flotilla'), `#!/bin/sh\necho started\nexec node "${flotilla}" "$@"\n`, {
     mode: 0o755,
   });
   const HOME = temporaryFolder();
@@ -58,11 +58,13 @@ function projectWith(manager: keyof typeof managers, { npmrc = '', variables }: 
     const { status, stdout, stderr } = spawnSync(process.execPath, [cli, ...line.split(' ')], options);
     const called = /^wrangler .*/m.exec(stdout)?.[0];
     if (called !== undefined) return called;
-    return status !== 0 && stderr.includes('Nothing was deployed') ? 'refused' : stderr;
+    // npm 12 itself refuses an option that it does not know, and starts no script.
+    const isRefusedByNpm = manager === 'npm12' && !/^started$/m.test(stdout);
+    return status !== 0 && (isRefusedByNpm || stderr.includes('Nothing was deployed')) ? 'refused' : stderr;
   };
 }
 
-describe.each(['npm10', 'npm11'] as const)('%s', (npm) => {
+describe.each(['npm11', 'npm12'] as const)('%s', (npm) => {
   test.each([
     ['that npm knows', ['--dry-run', '--dry-run=false', '--tag v1', '--tag=latest', '--message hello', '--force']],
     ['that npm does not know', ['--name=staging', '--env staging', '--env=', '--minify', '--no-bundle', '--dryrun']],
@@ -114,7 +116,7 @@ describe.each(['npm10', 'npm11'] as const)('%s', (npm) => {
   });
 });
 
-test.each(['pnpm10', 'yarn1'] as const)('%s passes options on, with or without --', (manager) => {
+test.each(['pnpm12', 'yarn1'] as const)('%s passes options on, with or without --', (manager) => {
   const run = projectWith(manager, { npmrc: 'save-exact=true' });
   expect(run('run deploy')).toBe('wrangler deploy');
   for (const dashes of ['', '-- ']) expect(run(`run deploy ${dashes}--dry-run`)).toBe('wrangler deploy --dry-run');

@@ -127,8 +127,9 @@ describe('the evidence of real installers', { timeout }, () => {
   const vendored = `file:vendor/flotilla-${version}.tgz`;
 
   test.each([
-    ['npm 10', `npx --yes npm@10.8.2 install flotilla@next && node_modules/.bin/flotilla ${create}`],
-    ['pnpm', `npx --yes pnpm@10.34.11 dlx flotilla@next ${create}`],
+    ['npm 12', `npx --yes npm@12.2.3 install flotilla@next && node_modules/.bin/flotilla ${create}`],
+    // Later versions of pnpm keep no record of the registry.
+    ['pnpm 10', `npx --yes pnpm@10.34.11 dlx flotilla@next ${create}`],
   ])('%s names the registry', async (folder, line) => {
     await run(folder, `echo {} > package.json && ${line}`, onRegistry());
     expect(dependencyOf(`${folder}/created`)).toBe(version);
@@ -136,7 +137,7 @@ describe('the evidence of real installers', { timeout }, () => {
   });
 
   test('pnpm names a tarball', async () => {
-    const line = `echo {} > package.json && npx --yes pnpm@10.34.11 add '${tarball}'`;
+    const line = `echo {} > package.json && npx --yes pnpm@12.32.0 add '${tarball}'`;
     await run('pnpm-tarball', `${line} && node_modules/.bin/flotilla ${create}`, onRegistry());
     expect(dependencyOf('pnpm-tarball/created')).toBe(vendored);
   });

@@ -51,10 +51,10 @@ async function expectWorkingPackage(project: string): Promise<void> {
   }
 }
 
-test('npm 10 builds a working package from a Git URL', { timeout }, async () => {
+test('npm builds a working package from a Git URL', { timeout }, async () => {
   const project = createProject();
   const url = await createRepository();
-  await run(project, 'npx', '--yes', 'npm@10.8.2', 'install', '--prefer-offline', '--no-audit', url);
+  await run(project, 'npx', '--yes', 'npm@12.2.3', 'install', '--allow-git=all', '--prefer-offline', '--no-audit', url);
   await expectWorkingPackage(project);
 });
 

@@ -79,7 +79,7 @@ function stage(library: string, staging: string): void {
   const included = manifest.files.filter((pattern) => !pattern.startsWith('!'));
   const paths = included.map((pattern) => pattern.replace(/\/\*.*/, ''));
   for (const path of [...paths, 'README.md', 'LICENSE']) copy(join(library, path), join(staging, path));
-  // These fields work only in a clone. npm 10 runs `prepare` even with `--ignore-scripts`.
+  // These fields work only in a clone.
   const published = { ...manifest, scripts: undefined, workspaces: undefined };
   writeFileSync(join(staging, 'package.json'), `${JSON.stringify(published, null, 2)}\n`);
 }
