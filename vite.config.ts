@@ -19,6 +19,10 @@ const { paths } = (
   }
 ).compilerOptions;
 
+const { devDependencies } = JSON.parse(readFileSync(at('package.json'), 'utf8')) as {
+  readonly devDependencies: object;
+};
+
 const inDemo = (path: string): string => at(`demo/${path}`);
 
 /** Pages beside the first one, each in a folder of its own. */
@@ -45,6 +49,7 @@ const config: ViteUserConfig = defineConfig({
     // Known before the first page asks: finding them out then would reload the page under its user.
     include: [
       '@msgpack/msgpack',
+      ...Object.keys(devDependencies).filter((name) => name.startsWith('@stdlib/')),
       'idb',
       'qrcode.react',
       'react',

@@ -20,7 +20,24 @@ export function packagesOf(files: readonly string[]): BundledPackage[] {
   const folders = files.flatMap(
     (file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file.replaceAll('\\', '/'))?.[0] ?? [],
   );
-  return [...new Set(folders)].sort().map(readPackage);
+  const distinct = [...new Set(folders)].sort();
+  const ofStdlib = distinct.filter((folder) => /@stdlib\/[^/]+$/.test(folder));
+  const others = distinct.filter((folder) => !ofStdlib.includes(folder)).map(readPackage);
+  return ofStdlib.length === 0 ? others : [...others, readStdlib(ofStdlib)];
+}
+
+/**
+ * stdlib is one project of over a hundred packages. Each repeats the Apache licence, which is ours too, and some append
+ * the notices of the libraries that they are derived from. This lists each notice once.
+ */
+function readStdlib(folders: readonly string[]): BundledPackage {
+  const packages = folders.map(readPackage);
+  const other = packages.find(({ title }) => !title.endsWith('(Apache-2.0)'));
+  if (other !== undefined) throw new Error(`${other.title} has another licence than the rest of stdlib`);
+  const copyrights = folders.map((folder) => readFileSync(join(folder, 'NOTICE'), 'utf8').trim());
+  const derived = packages.flatMap(({ licence }) => licence.split(/^(?=\* \w+ <)/m).slice(1));
+  const notices = [...new Set(copyrights), ...new Set(derived.map((notice) => notice.trim()).sort())];
+  return { title: '@stdlib packages (Apache-2.0)', licence: notices.join('\n\n') };
 }
 
 function readPackage(folder: string): BundledPackage {

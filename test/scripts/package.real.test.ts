@@ -1,6 +1,6 @@
 /** The structure of the packed package. `e2e/packages.spec.ts` runs it in browsers and in blank projects. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, globSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { build, type BuildOptions } from 'esbuild';
@@ -128,8 +128,9 @@ test('LICENSE has the notice of every package that a page or a Worker can contai
   const notices = inputs.flatMap((path) => /^\/\*! Contains (.*)\. See /m.exec(all.get(path) ?? '')?.[1] ?? []);
   const bundled = notices.flatMap((notice) => notice.split(', ')).map((title) => title.replace(/ .*/, ''));
   const installed = inputs.filter((path) => !path.startsWith(root));
-  const packages = packagesOf([...bundled.map((name) => resolve('node_modules', name)), ...installed]);
-  expect(packages.map(({ title }) => title).join()).toMatch(/@noble\/ciphers.*idb.*simple-peer/);
+  const folders = bundled.flatMap((name) => globSync(resolve('node_modules', name === '@stdlib' ? '@stdlib/*' : name)));
+  const packages = packagesOf([...folders, ...installed]);
+  expect(packages.map(({ title }) => title).join()).toMatch(/@noble\/ciphers.*idb.*simple-peer.*@stdlib/);
 
   const ours = readFileSync(join(root, 'LICENSE'), 'utf8').replaceAll('\r\n', '\n');
   const expected = packages.map(({ title, licence }) => `${title.replace(/ \S+/, '')}\n\n${licence}`);
