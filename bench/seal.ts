@@ -28,7 +28,7 @@ function commandsUnder(seal: Seal | null): () => void {
 }
 
 export const seal: Measure = (report, { rounds = 1001 }) => {
-  const own: Seal = { ...hostRegion(), seed: [1, 2], options: null, index: 0, version: 1 };
+  const own: Seal = { ...hostRegion(), seed: [1, 2], options: null, index: 0, version: 1, strictSince: 0 };
   const other = { ...own, timeZone: own.timeZone === 'Europe/Berlin' ? 'Asia/Tokyo' : 'Europe/Berlin' };
   // The baseline comes first, because replacing the globals makes the engine compile code that uses them again.
   const [floor = Number.NaN] = timed(rounds, [commandsUnder(null)], roundMs);

@@ -14,7 +14,7 @@ export function clocksAt(wallTime: number, region: GroupRegion): unknown[] {
     new Intl.DateTimeFormat('en-US', { timeStyle: 'short', hour12: false }).format(),
     JSON.stringify(Temporal.Now.zonedDateTimeISO()),
   ];
-  return runRules({ seal: { ...region, seed: [1, 2], options: null, index: 0, version: 1 } }, () =>
+  return runRules({ seal: { ...region, seed: [1, 2], options: null, index: 0, version: 1, strictSince: 0 } }, () =>
     withPins({ index: 1, term: 1, wallTime }, () => withGroupRegion(region, read)),
   );
 }

@@ -199,6 +199,8 @@ export interface MachineDefinition<State, Command, Result> {
    * @internal
    */
   sealedOptionsOf?(version: number): RunOptions | null;
+  /** Whether the rules follow `Seal.strictSince`. Those that a copy of 1.0.0-rc.3 has defined do not. @internal */
+  readonly canBeStrict?: boolean;
   /** Returns a version's time zone and locale under the current seal; null if they are the host's. @internal */
   regionOf?(version: number): GroupRegion | null;
   /** Returns whether a version after `from`, up to `to`, is pinned. @internal */

@@ -45,7 +45,7 @@ export function newReplica<State, Command, Result>(
   const replica = new ReplicatedMachine(machine, undefined, policy);
   if (machine.hasDue?.(machine.version)) replica.running.dueSince = machine.version;
   const seal = currentSeal();
-  if (seal) replica.sealing.state = { kind: 'sealed', seal };
+  if (seal) replica.sealing.state = { kind: 'sealed', hasStrictFence: true, seal };
   return replica;
 }
 

@@ -140,9 +140,9 @@ describe('C33 a sealed group', () => {
       options: { pinned: false, region: 'own' },
     } as const;
     log.add(sealingUpgrade(1, other));
-    expect(log.replica.seal).toEqual({ ...terms, index: 2, version: 1 });
+    expect(log.replica.seal).toEqual({ ...terms, index: 2, version: 1, strictSince: null });
     log.add(sealingUpgrade(2, other), 2);
-    expect(log.replica.seal).toEqual({ ...terms, index: 2, version: 2, options: other.options });
+    expect(log.replica.seal).toEqual({ ...terms, index: 2, version: 2, options: other.options, strictSince: null });
   });
 
   test('runs a reducer that another one calls as its caller runs', () => {
@@ -163,7 +163,7 @@ describe('C34 the entries of a seal', () => {
     expect([log.fence(), log.replica.version, log.replica.sealing.state]).toEqual([
       'applied',
       null,
-      { kind: 'fenced' },
+      { kind: 'fenced', hasStrictFence: false },
     ]);
     expect(log.seal().replayedBy(statelessMachine).version).toBe(1);
   });

@@ -72,7 +72,11 @@ export function follow<State, Command, Result>(
   isSealed = false,
 ): void {
   let replica = new ReplicatedMachine(machine);
-  if (isSealed) replica.sealing.restored({ kind: 'sealed', seal: { ...sealTerms, index: 0, version: 1 } }, null);
+  if (isSealed)
+    replica.sealing.restored(
+      { kind: 'sealed', hasStrictFence: true, seal: { ...sealTerms, index: 0, version: 1, strictSince: 0 } },
+      null,
+    );
   let time = 0;
   steps.forEach(({ command, proposer, later, isRestored }, i) => {
     // Group time starts at the wall time of the first command. Later wall times jump, which must not affect it.

@@ -42,7 +42,7 @@ test("a waiter's turn starts with the command that grants it", () => {
     owner: 'ben',
     token: 2,
     ttlMs: 100,
-    until: 5100,
+    until: 6100,
     queue: [{ owner: 'cy', ttlMs: 100 }],
   });
 });

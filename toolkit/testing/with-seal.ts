@@ -15,15 +15,18 @@ const validators = {
   options: orNull(validateOptions),
   index: integerInRange(0),
   version: integerInRange(1),
+  strictSince: orNull(integerInRange(0)),
 };
 
 const validateSeal = orNull(object<Seal>(validators, 'timeZone', 'locale', 'seed', 'options', 'index', 'version'));
 
 /**
- * Runs a synchronous action in which reducers have the clock, the dice and the region of a group with this seal, or of
- * an unsealed group.
+ * Runs a synchronous action in which reducers have the clock, the dice, the region and the `Math` of a group with this
+ * seal, or of an unsealed group.
  * @throws RaftError INVALID_ARGUMENT; or whatever `action` throws
  */
 export function withSeal<Value>(seal: Seal | null, action: () => Value): Value {
-  return runRules({ seal: validateSeal(seal, 'seal') }, validateFunction(action, 'action'));
+  const given = validateSeal(seal, 'seal');
+  const { strictSince = 0 } = given ?? {};
+  return runRules({ seal: given && { ...given, strictSince } }, validateFunction(action, 'action'));
 }

@@ -11,6 +11,7 @@ export function entryLabel(entry: Entry): string | undefined {
     case 'seal':
       return content.terms === undefined ? `version ${content.version}` : sealLabel(content.version, content.terms);
     case 'fence':
+      return content.terms === undefined ? 'fence' : sealLabel(content.neededFor, content.terms);
     case 'halt':
       return 'fence';
     case 'minimum':

@@ -28,6 +28,7 @@ export class EditableMachine implements AnyDefinition {
   declare readonly apply?: (state: unknown, command: unknown, context: ApplyContext) => Applied<unknown, unknown>;
   /** Present for a reducer. The seal records no options, so that an edit can change them too. */
   declare readonly sealedOptionsOf?: () => null;
+  readonly canBeStrict: boolean;
   readonly #listeners = new Set<() => void>();
   readonly #outcomes: FirstOutcomes;
   #edition: Edition;
@@ -36,6 +37,7 @@ export class EditableMachine implements AnyDefinition {
     this.name = nameOf(code);
     this.version = code.version;
     this.hasPeople = code.hasPeople;
+    this.canBeStrict = code.canBeStrict === true;
     this.#outcomes = new FirstOutcomes(this.name);
     this.#edition = new Edition(code, this.#outcomes);
     if ('apply' in code) {

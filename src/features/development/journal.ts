@@ -22,7 +22,8 @@ export interface Journal {
   readonly step: Step;
   readonly before: Journal | null;
   readonly length: number;
-  readonly isSealed: boolean;
+  /** The seal of the last such step. */
+  readonly seal: Seal | null;
 }
 
 export function append(before: Journal | null, step: Step): Journal {
@@ -30,7 +31,7 @@ export function append(before: Journal | null, step: Step): Journal {
     step,
     before,
     length: (before?.length ?? 0) + 1,
-    isSealed: step.kind === 'seal' || before?.isSealed === true,
+    seal: step.kind === 'seal' ? step.seal : (before?.seal ?? null),
   };
 }
 
@@ -48,8 +49,11 @@ export function* sectionsOf(journal: Journal): Generator<Uint8Array> {
       const { version, index, term, time, wallTime, proposer, author, isDue } = step.context;
       const by = author === undefined ? [] : [author.id, author.role];
       yield encode([isDue ? 'due' : step.kind, version, step.body, index, term, time, wallTime, proposer, ...by]);
+    } else if (step.kind === 'seal') {
+      const { strictSince = null } = step.seal;
+      yield encode([step.kind, encodeSeal(step.seal), ...(strictSince === null ? [] : [strictSince])]);
     } else {
-      yield encode([step.kind, step.kind === 'seal' ? encodeSeal(step.seal) : step.version]);
+      yield encode([step.kind, step.version]);
     }
   }
 }
@@ -65,7 +69,8 @@ const isText = (text: string): text is string => text !== '';
 export function readStep(section: Uint8Array): Step {
   const fields = new FieldReader(decode(section, 1));
   const kind = fields.text(isKind);
-  if (kind === 'seal') return { kind, seal: decodeSeal(fields.bytes()) };
+  if (kind === 'seal')
+    return { kind, seal: decodeSeal(fields.bytes(), fields.remaining > 0 ? fields.integer() : null) };
   const version = fields.integer(1);
   if (kind === 'create' || kind === 'upgrade') return { kind, version };
   const body = new Uint8Array(fields.bytes());

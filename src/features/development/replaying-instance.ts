@@ -5,7 +5,7 @@ import { reasonOf } from '../../machine/log/committed-command.ts';
 import { type ApplyContext, type CommandResult, copyContext, type DueSource } from '../../machine/machine.ts';
 import { currentSeal } from '../../machine/environment/rules-scope.ts';
 import { Schedule } from '../../machine/apply/schedule.ts';
-import type { Seal } from '../../machine/environment/seal.ts';
+import { isStrict, type Seal } from '../../machine/environment/seal.ts';
 import type { AnyInstance, Edition } from './edition.ts';
 import { append, type Journal, sectionsOf, type Step, stepsOf } from './journal.ts';
 import { runRules } from '../../machine/environment/run-rules.ts';
@@ -103,11 +103,11 @@ export class ReplayingInstance implements AnyInstance {
     }
   }
 
-  /** Like `#current`, before the rules run. Journals the group's seal if they run under it for the first time. */
+  /** Like `#current`, before the rules run. Journals the seal if they are sealed or strict for the first time. */
   #sealed(): Derived {
     const derived = this.#current();
     const seal = currentSeal();
-    if (seal && !this.#journal.isSealed) {
+    if (seal && (this.#journal.seal === null || (isStrict(seal) && !isStrict(this.#journal.seal)))) {
       this.#journal = append(this.#journal, { kind: 'seal', seal });
       reschedule(derived);
     }

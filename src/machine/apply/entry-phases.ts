@@ -68,7 +68,7 @@ export class EntryPhases<State, Command, Result> {
   apply(entry: Entry, proof: Proof): EntryEffect<Result> | CannotApply | null {
     if (entry.kind !== 'command') return null;
     const { running, sessions, policy } = this.#state;
-    const outdated = running.checkDueSupport();
+    const outdated = running.checkDueSupport() ?? running.checkStrictSupport();
     if (outdated !== null) return cannotApply(outdated);
 
     // 1. Decode.
@@ -112,7 +112,7 @@ export class EntryPhases<State, Command, Result> {
       : new CommandContext(entry, time, wallTime, proposer, running.start(versionLimit), author);
     const outcome =
       context === null
-        ? this.#fence()
+        ? this.#outcomeOf(() => this.#fence(proposed, entry.index))
         : running.run(() => this.#outcomeOf(() => this.#run(proposed, context, versionLimit, proof)));
     if (outcome instanceof RaftError) return cannotApply(outcome);
 
@@ -168,9 +168,9 @@ export class EntryPhases<State, Command, Result> {
     return null;
   }
 
-  #fence(): Outcome<Result> {
-    this.#state.running.sealing.fence();
-    return applied(noResult);
+  #fence(content: Proposed, index: Index): CommandResult<Result> {
+    if (content.kind === 'fence') this.#state.running.fence(content, index);
+    return noResult;
   }
 
   /** Applies the command that is due at `time`, if there is one (C10). */

@@ -4,11 +4,17 @@
  * 1. **Open.** The log means what it does to 1.0.0-rc.2, which may share the group.
  * 2. **Fenced.** That release has halted. The rules still run as their code's options say.
  * 3. **Sealed.** The rules run under a `Seal`. Each later upgrade replaces only its options.
+ *
+ * After the first step, a **strict fence** can halt 1.0.0-rc.3 too. The seal that it carries is strict, and so is that
+ * of any later upgrade. A version that the group already runs keeps its meaning.
  */
 import type { Index } from '../../core/types.ts';
 import { decodeTerms, type Seal } from '../environment/seal.ts';
 
-export type SealState = { readonly kind: 'open' | 'fenced' } | { readonly kind: 'sealed'; readonly seal: Seal };
+export type SealState =
+  | { readonly kind: 'open' }
+  | { readonly kind: 'fenced'; readonly hasStrictFence: boolean }
+  | { readonly kind: 'sealed'; readonly hasStrictFence: boolean; readonly seal: Seal };
 
 export class GroupSeal {
   state: SealState = { kind: 'open' };
@@ -27,24 +33,32 @@ export class GroupSeal {
     return this.state.kind !== 'open';
   }
 
-  fence(): void {
-    if (this.state.kind === 'open') this.state = { kind: 'fenced' };
+  get hasStrictFence(): boolean {
+    return this.state.kind !== 'open' && this.state.hasStrictFence;
+  }
+
+  fence(isStrict: boolean): void {
+    const { state } = this;
+    const hasStrictFence = isStrict || this.hasStrictFence;
+    this.state = state.kind === 'sealed' ? { ...state, hasStrictFence } : { kind: 'fenced', hasStrictFence };
   }
 
   /**
    * Returns the seal that an upgrade entry leads to, and changes nothing.
+   * @param isStrict whether the entry makes the rules strict, if they are not yet
    * @throws RangeError if its terms are malformed
    */
-  after(version: number, terms: Uint8Array | undefined, index: Index): Seal | null {
+  after(version: number, terms: Uint8Array | undefined, index: Index, isStrict: boolean): Seal | null {
     const { seal } = this;
-    if (terms === undefined) return seal && { ...seal, version, options: null };
+    const strictSince = seal?.strictSince ?? (isStrict ? index : null);
+    if (terms === undefined) return seal && { ...seal, version, options: null, strictSince };
     const proposed = decodeTerms(terms);
-    return { ...(seal ?? { ...proposed, index }), version, options: proposed.options };
+    return { ...(seal ?? { ...proposed, index }), version, options: proposed.options, strictSince };
   }
 
   /** Puts the result of `after` in force. */
   upgraded(seal: Seal | null, isFromRestore: boolean): void {
-    if (seal !== null) this.state = { kind: 'sealed', seal };
+    if (seal !== null) this.state = { kind: 'sealed', hasStrictFence: this.hasStrictFence, seal };
     else if (isFromRestore) this.unused = 'restored';
   }
 

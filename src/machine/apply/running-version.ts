@@ -4,10 +4,11 @@
  *
  * Before the group's first proposal, `version` is null, and the instance belongs to this code's own version.
  */
+import type { Index } from '../../core/types.ts';
 import type { RaftError } from '../../errors.ts';
 import { runRules } from '../environment/run-rules.ts';
 import type { GroupRegion, Seal } from '../environment/seal.ts';
-import type { CommandContent, Proposed, Setting } from '../log/entries.ts';
+import type { CommandContent, Fence, Proposed, Setting } from '../log/entries.ts';
 import { isLogOnly } from '../log/log-command.ts';
 import type {
   ApplyContext,
@@ -25,6 +26,7 @@ import { GroupSeal } from './group-seal.ts';
 import {
   dueRequired,
   previousRequired,
+  strictRulesRequired,
   upgradeRequired,
   upgradeTooEarly,
   versionAfter,
@@ -121,6 +123,13 @@ export class RunningVersion<State, Command, Result> {
     return this.releaseOf(dueSince) === undefined ? dueRequired(dueSince) : null;
   }
 
+  /** Returns UPGRADE_REQUIRED if this code would run strict rules as earlier ones (C45). */
+  checkStrictSupport(): RaftError | null {
+    const { code, sealing } = this;
+    const isUnable = code.canBeStrict !== true && code.sealedOptionsOf !== undefined;
+    return isUnable && sealing.hasStrictFence ? strictRulesRequired() : null;
+  }
+
   /** Returns UPGRADE_REQUIRED if a due entry needs the `due` of a version that this code lacks. */
   checkDueEntry({ version, index }: ApplyContext): RaftError | null {
     const isMissing = this.#lacksDue && this.definition.forProposals(version).version > version;
@@ -200,10 +209,17 @@ export class RunningVersion<State, Command, Result> {
     return this.instance.apply(body, context);
   }
 
+  /** Puts a fence in force, which runs no code of the application. Throws if it carries malformed terms. */
+  fence({ isStrict, neededFor, terms }: Fence, index: Index): void {
+    this.sealing.fence(isStrict);
+    // The terms have the options of one version. Their sender asks again if the group has started with another.
+    if (terms !== undefined && neededFor === this.version) this.seal(terms, { version: neededFor, index }, true);
+  }
+
   /** Seals the group under the version that it runs, unless it is sealed. Throws if the terms are malformed. */
-  seal(terms: Uint8Array, { version, index }: ApplyContext): void {
+  seal(terms: Uint8Array, { version, index }: Pick<ApplyContext, 'version' | 'index'>, isStrict = false): void {
     if (this.sealing.seal !== null) return;
-    this.sealing.upgraded(this.sealing.after(version, terms, index), false);
+    this.sealing.upgraded(this.sealing.after(version, terms, index, isStrict), false);
     // `due` may give another time in the group's zone.
     this.schedule = new Schedule(this.instance, this.schedule.streak);
   }
@@ -215,7 +231,7 @@ export class RunningVersion<State, Command, Result> {
     if (version > limit) throw upgradeTooEarly(version, `a majority supports only version ${limit}`);
     const { terms, isFromRestore = false } = content.kind === 'upgrade' ? content : {};
     // The seal covers `migrate`, and is not in force if that throws.
-    const seal = this.sealing.after(version, terms, context.index);
+    const seal = this.sealing.after(version, terms, context.index, this.sealing.hasStrictFence);
     runRules({ seal }, () => {
       const isPinned = this.definition.pinsUpgrade?.(context.version, version, claim?.fingerprint) === true;
       runRules({ pins: { entry: context, pinning: isPinned ? 'own' : 'none' } }, () => {

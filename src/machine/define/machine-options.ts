@@ -97,8 +97,9 @@ export interface MachineOptions<State, Command, Result> {
   revertCommand?(command: NoInfer<Command>, toVersion: number): unknown;
   /**
    * The definition of the preceding version. It applies the commands until the group upgrades to this version. Without
-   * `previous`, this version's `apply` also receives the commands of earlier versions, and must give the same results
-   * as the old code did (check `context.version`). This code then cannot propose commands before the upgrade.
+   * `previous`, a member halts at a command of an earlier version, and cannot propose commands before the upgrade. Only
+   * commands from before the group had strict rules reach this version's `apply`, which must then give the same results
+   * as the old code did (check `context.version`).
    */
   readonly previous?: MachineDefinition<unknown, unknown, unknown>;
   /**

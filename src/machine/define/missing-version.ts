@@ -1,7 +1,8 @@
 /**
  * Checks the commands of a machine version that `previous` does not provide, which a later reducer applies in its place
- * (C17). The log holds no outcomes, so nothing can prove that this reducer behaves as the missing one did. These checks
- * find the cases in which its own definition shows that it does not. `reducer-machine.ts` calls them.
+ * unless the rules are strict (C17, C39). The log holds no outcomes, so nothing can prove that this reducer behaves as
+ * the missing one did. These checks find the cases in which its own definition shows that it does not.
+ * `reducer-machine.ts` calls them.
  */
 import type { RaftError } from '../../errors.ts';
 import type { PersonId } from '../../ids.ts';

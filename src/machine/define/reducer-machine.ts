@@ -20,7 +20,7 @@ import type { RaftError } from '../../errors.ts';
 import { repaired, transferCount } from '../environment/byte-guard.ts';
 import { chain, type Conversion, toConversion } from './command-conversion.ts';
 import { isExhaustion } from '../environment/local-failures.ts';
-import { migrationFailed, releaseRequired } from '../apply/group-version.ts';
+import { migrationFailed, previousRequired, releaseRequired } from '../apply/group-version.ts';
 import { checkExpandedSize, checkSchemaInput, maxCommandBytes } from '../data/expanded-size.ts';
 import { runCommand, runMigration } from '../environment/guarded-rules.ts';
 import {
@@ -50,9 +50,9 @@ import {
 } from '../data/plain-data.ts';
 import { assertRegionAvailable, utcRegion } from '../environment/region.ts';
 import { isEmptyTag, isFingerprint, type ReleaseClaim, taggedRelease } from '../releases/fingerprint.ts';
-import { currentSeal, optionsOf, type ScopedRules } from '../environment/rules-scope.ts';
+import { areRulesStrict, currentSeal, optionsOf, type ScopedRules } from '../environment/rules-scope.ts';
 import { encodeDue } from '../apply/schedule.ts';
-import { type GroupRegion, type RunOptions, sealedOptions } from '../environment/seal.ts';
+import { type GroupRegion, regionOf, type RunOptions, sealedOptions } from '../environment/seal.ts';
 import { sectionsOf, StateReader } from '../snapshot/state-chunks.ts';
 import { type DigestWork, StateHasher } from '../snapshot/state-digest.ts';
 import { checkAtSender, validateSchema, parse, parseUnchanged } from './schema.ts';
@@ -69,6 +69,7 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
   readonly #options: AnyOptions<State, Command, Result>;
   readonly #previous: Reducer<unknown, unknown, unknown> | null;
   readonly scope: ScopedRules;
+  readonly canBeStrict: boolean = true;
   /**
    * Makes the output of this version's code canonical. It accepts the tables of another copy of Flotilla only if the
    * definition itself mixes copies. Releases before 0.5 refuse such a definition, and in any other machine reject a
@@ -161,7 +162,8 @@ export class Reducer<State, Command, Result> implements ReducerMachine<State, Co
 
   regionOf(version: number): GroupRegion | null {
     const { region } = optionsOf(this.forProposals(version).scope);
-    const source = { group: currentSeal(), utc: utcRegion, own: null }[region];
+    const seal = currentSeal();
+    const source = { group: seal && regionOf(seal), utc: utcRegion, own: null }[region];
     return source ? { timeZone: source.timeZone, locale: source.locale } : null;
   }
 
@@ -421,8 +423,11 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   }
 
   #applyChecked(body: Uint8Array, context: ApplyContext): CommandResult<Result> {
+    if (context.version >= this.form) return this.#apply(body, context);
+    if (areRulesStrict())
+      throw (this.failure = previousRequired(context.version, `no other version may run command ${context.index}`));
     // A scheduled command comes from this code, whichever version the group runs.
-    if (context.version >= this.form || context.isDue) return this.#apply(body, context);
+    if (context.isDue) return this.#apply(body, context);
     this.#missing ??= new MissingVersion(this.#running);
     this.failure = this.#missing.checkCommand(this.#state, body, context);
     if (this.failure !== null) throw this.failure;

@@ -10,7 +10,15 @@ import { isHostRegion } from './host-region.ts';
 import { ownerOf, type Replacements, withReplacements } from './replacements.ts';
 import { replaceDate } from './pinning.ts';
 import { dateArguments, localDateMethods, parseInZone } from './regional-date.ts';
-import { type Defaults, intlArguments, intlServices, isSupported, localeMethods } from './regional-intl.ts';
+import {
+  type Defaults,
+  intlArguments,
+  intlServices,
+  isSupported,
+  localeMethods,
+  temporalPrototypes,
+} from './regional-intl.ts';
+import { areRulesStrict } from './rules-scope.ts';
 import type { GroupRegion } from './seal.ts';
 import { fixedZone, namedZone, type TimeZone } from './time-zone.ts';
 
@@ -28,6 +36,8 @@ export const utcRegion: Region = { timeZone: 'UTC', offsetMinutes: 0, locale: 'e
 /** What the replaced functions ask of a region. */
 interface Emulation extends Defaults {
   readonly zone: TimeZone;
+  /** The zone's name in a group's seal. Engines differ in whether they report `Asia/Kolkata` or `Asia/Calcutta`. */
+  readonly sealedName?: string;
 }
 
 type Builtin = ((...given: unknown[]) => unknown) & (new (...given: unknown[]) => object);
@@ -49,6 +59,12 @@ const methodWith = (call: Call) => (original: Builtin) =>
   function (this: unknown, ...given: unknown[]): unknown {
     return current === null ? Reflect.apply(original, this, given) : call(current, this, given, original);
   };
+
+/** Like `methodWith`, for a method that 1.0.0-rc.3 has left as it is. */
+const strictMethodWith = (call: Call) =>
+  methodWith((region, self, given, original) =>
+    areRulesStrict() ? call(region, self, given, original) : Reflect.apply(original, self, given),
+  );
 
 function constructorWith(Original: Builtin, convert: (region: Emulation, given: unknown[]) => unknown[], call: Call) {
   const Regional: Builtin = new Proxy(Original, {
@@ -94,6 +110,37 @@ function listMethodSlots(): Slot[] {
   return [...dates, ...locales];
 }
 
+/** This engine's name for each sealed zone; null if it lacks the zone. */
+const resolvedNames = new Map<string, string | null>();
+
+function resolvedName(timeZone: string, resolvedOptions: Builtin): string | null {
+  if (!resolvedNames.has(timeZone)) {
+    try {
+      const formatter = new Intl.DateTimeFormat('en-US', { timeZone });
+      resolvedNames.set(timeZone, (resolvedOptions.call(formatter) as GroupRegion).timeZone);
+    } catch (cause) {
+      if (!(cause instanceof RangeError) || isExhaustion(cause)) throw cause;
+      resolvedNames.set(timeZone, null);
+    }
+  }
+  return resolvedNames.get(timeZone) ?? null;
+}
+
+const withSealedName = strictMethodWith(({ sealedName }, self, given, original) => {
+  const options = Reflect.apply(original, self, given) as Intl.ResolvedDateTimeFormatOptions;
+  if (sealedName !== undefined && options.timeZone === resolvedName(sealedName, original))
+    options.timeZone = sealedName;
+  return options;
+});
+
+function strictSlots(): Slot[] {
+  const temporal = temporalPrototypes().map(([prototype, convert]): Slot => {
+    const call: Call = (region, self, given, original) => Reflect.apply(original, self, convert(given, region));
+    return [prototype, 'toLocaleString', strictMethodWith(call)];
+  });
+  return [...temporal, [ownerOf(Intl.DateTimeFormat.prototype, 'resolvedOptions'), 'resolvedOptions', withSealedName]];
+}
+
 /** Replaces the globals. They act as before until `emulate` names a region. */
 export function installRegion(installed: Replacements): void {
   isInstalled = true;
@@ -108,6 +155,7 @@ export function installRegion(installed: Replacements): void {
     if (original !== undefined) installed.put(owner, name, replacementOf(original, create));
   };
   for (const slot of (methodSlots ??= listMethodSlots())) put(slot);
+  for (const slot of strictSlots()) put(slot);
   for (const [name, create] of serviceSlots) put([Intl, name, create]);
   // Subclasses, and packages that have kept `Date`, call `parse` on the original.
   put([Date, 'parse', regionalParse]);
@@ -164,6 +212,7 @@ function groupEmulation({ timeZone, locale }: GroupRegion): Emulation {
       return timeZone;
     },
     locale: localeFor,
+    sealedName: timeZone,
   };
 }
 

@@ -72,3 +72,30 @@ export const localeMethods = (): readonly (readonly [prototype: object, name: st
   [String.prototype, 'toLocaleLowerCase', forCase],
   [String.prototype, 'toLocaleUpperCase', forCase],
 ];
+
+/** A `ZonedDateTime` refuses the option `timeZone`, and the plain types ignore it. */
+const forCalendars: Convert = ([locales, options], defaults) => [
+  isSupported('DateTimeFormat', locales) ? locales : defaults.locale('DateTimeFormat'),
+  options,
+];
+
+const temporalTypes: Readonly<Record<string, Convert>> = {
+  Instant: forDates,
+  ZonedDateTime: forCalendars,
+  PlainDate: forCalendars,
+  PlainDateTime: forCalendars,
+  PlainTime: forCalendars,
+  PlainYearMonth: forCalendars,
+  PlainMonthDay: forCalendars,
+  // An engine can have `Temporal` without `Intl.DurationFormat`.
+  Duration: forNumbers,
+};
+
+/** Lists the prototypes of `Temporal` that have `toLocaleString`. A polyfill can add them at any time. */
+export function temporalPrototypes(): (readonly [prototype: object, convert: Convert])[] {
+  const { Temporal } = globalThis as { Temporal?: Partial<Record<string, { readonly prototype: object }>> };
+  return Object.entries(temporalTypes).flatMap(([name, convert]) => {
+    const type = Temporal?.[name];
+    return type === undefined ? [] : [[type.prototype, convert] as const];
+  });
+}

@@ -9,9 +9,13 @@ import { withSteadyRegion } from './host-region.ts';
 import { installPins } from './pinning.ts';
 import { installRegion } from './region.ts';
 import { Replacements } from './replacements.ts';
+import { installMath } from './strict-math.ts';
 
-/** The replacements that a batch keeps. */
-export type SetUp = 'pins' | 'pins-and-region';
+/** The replacements that a batch keeps beside the pins. */
+export interface SetUp {
+  readonly hasRegion: boolean;
+  readonly hasMath: boolean;
+}
 
 let isInBatch = false;
 let kept: { readonly setUp: SetUp; readonly replacements: Replacements; isIntact?: () => boolean } | null = null;
@@ -43,13 +47,15 @@ export function restoreGlobals(): void {
 export function prepareGlobals(chooseSetUp: () => SetUp | null): void {
   if (!isInBatch) return;
   const setUp = chooseSetUp();
+  const isSame = kept?.setUp.hasRegion === setUp?.hasRegion && kept?.setUp.hasMath === setUp?.hasMath;
   // A reducer may have assigned a global, as `seedrandom` does. That must not outlast its command.
-  if (kept?.setUp === setUp && kept.isIntact?.() === true) return;
+  if (isSame && kept?.isIntact?.() === true) return;
   restoreGlobals();
   if (setUp === null) return;
   const replacements = new Replacements();
   kept = { setUp, replacements };
+  if (setUp.hasMath) installMath(replacements);
   installPins(replacements);
-  if (setUp === 'pins-and-region') installRegion(replacements);
+  if (setUp.hasRegion) installRegion(replacements);
   kept.isIntact = replacements.watch();
 }

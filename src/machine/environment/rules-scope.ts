@@ -1,5 +1,5 @@
 /** Tells the application's rules under which seal they run. Only `runRules` enters and leaves a scope. */
-import type { RunOptions, Seal } from './seal.ts';
+import { isStrict, type RunOptions, type Seal } from './seal.ts';
 
 /** One machine version, with the options that its code asks for on either side of a seal. */
 export interface ScopedRules {
@@ -30,6 +30,9 @@ export function rulesScope(): Scope {
 
 /** See `Scope.seal`. */
 export const currentSeal = (): Seal | null | undefined => rulesScope().seal;
+
+/** See `Seal.strictSince`. */
+export const areRulesStrict = (): boolean => isStrict(rulesScope().seal);
 
 export const areRulesRunning = (): boolean => rulesScope().rules !== null;
 

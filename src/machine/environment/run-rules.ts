@@ -1,6 +1,7 @@
 /**
  * Runs the application's code. `runRules` is the only way into the seal, the pins, the region and the byte guard, and
- * enters them in that order. A call names what it adds, and inherits the rest from the call around it:
+ * enters them in that order. Under a strict seal, all of this code also gets the portable `Math`. A call names what it
+ * adds, and inherits the rest from the call around it:
  *
  * | Code                          | Pins                  | Region | Byte guard |
  * | ----------------------------- | --------------------- | ------ | ---------- |
@@ -18,9 +19,10 @@ import { guardBytes } from './byte-guard.ts';
 import { asTrial, type PinSource, withInheritedPins, withPins } from './pinning.ts';
 import { utcRegion, withGroupRegion, withRegion } from './region.ts';
 import { optionsOf, rulesScope, type ScopedRules } from './rules-scope.ts';
-import type { Seal } from './seal.ts';
+import { isStrict, regionOf, type Seal } from './seal.ts';
 import { isHostRegion } from './host-region.ts';
 import { prepareGlobals, type SetUp } from './rules-batch.ts';
+import { withStrictMath } from './strict-math.ts';
 
 export interface Pins {
   /** The log entry from which the clock and the random numbers follow. */
@@ -64,14 +66,16 @@ export function runRules<Value, State = undefined>(call: RulesCall<State>, actio
   if (call.isPrediction === true) scope.isPredicting = true;
   const wasInside = isInside;
   try {
-    if (!isInside && (call.pins ?? call.rules) !== undefined) {
+    const entersRules = (call.pins ?? call.rules) !== undefined;
+    if (!isInside && entersRules) {
       prepareGlobals(() => setUpOf(call));
       isInside = true;
     }
     const guarded = (): Value =>
       'state' in call ? guardBytes(call.state as State, action) : action(undefined as State);
     const pinned = (): Value => enterPins(call.pins, () => enterRegion(call.rules, guarded));
-    return call.isTrial === true ? asTrial(pinned) : pinned();
+    const entered = entersRules && isStrict(scope.seal) ? (): Value => withStrictMath(pinned) : pinned;
+    return call.isTrial === true ? asTrial(entered) : entered();
   } finally {
     isInside = wasInside;
     scope.seal = seal;
@@ -85,7 +89,8 @@ function setUpOf({ pins, rules }: RulesCall<unknown>): SetUp | null {
   const { seal } = rulesScope();
   if (!seal || pins?.pinning !== 'own' || rules === undefined) return null;
   const { region } = optionsOf(rules);
-  return region === 'utc' || (region === 'group' && !isHostRegion(seal)) ? 'pins-and-region' : 'pins';
+  const hasRegion = region === 'utc' || (region === 'group' && !isHostRegion(regionOf(seal)));
+  return { hasRegion, hasMath: isStrict(seal) };
 }
 
 function enterPins<Value>(pins: Pins | undefined, action: () => Value): Value {
@@ -101,7 +106,7 @@ function enterRegion<Value>(rules: ScopedRules | undefined, action: () => Value)
   scope.rules = rules;
   try {
     if (region === 'utc') return withRegion(utcRegion, action);
-    return region === 'group' && scope.seal ? withGroupRegion(scope.seal, action) : action();
+    return region === 'group' && scope.seal ? withGroupRegion(regionOf(scope.seal), action) : action();
   } finally {
     scope.rules = outer;
   }

@@ -6,6 +6,7 @@
 import type { Index } from '../../core/types.ts';
 import { FieldReader } from '../../encoding/field-reader.ts';
 import { decode, encode } from '../../encoding/msgpack.ts';
+import { portableLocale } from './portable-locale.ts';
 
 /** The default time zone and locale of a group's rules. */
 export interface GroupRegion {
@@ -48,7 +49,26 @@ export interface Seal extends SealTerms {
   readonly index: Index;
   /** The machine version that `options` belongs to. */
   readonly version: number;
+  /**
+   * The log index of the entry from which the rules are strict, in this version and all later ones; null if they run as
+   * in 1.0.0-rc.3. Strict rules have the same `Math` and the same region in every engine, and no other version runs
+   * their commands (C39). A seal from that release lacks the field, but `withSeal` then assumes a new group.
+   */
+  readonly strictSince?: Index | null;
 }
+
+export const isStrict = (seal: Seal | null | undefined): boolean => typeof seal?.strictSince === 'number';
+
+/** Returns the time zone and locale that the rules get under a seal. */
+export function regionOf(seal: Seal): GroupRegion {
+  if (!isStrict(seal)) return seal;
+  const region = strictRegions.get(seal) ?? { timeZone: seal.timeZone, locale: portableLocale(seal.locale) };
+  strictRegions.set(seal, region);
+  return region;
+}
+
+/** `region.ts` keeps an emulation for each object. */
+const strictRegions = new WeakMap<Seal, GroupRegion>();
 
 const maxSeed = 0xffff_ffff;
 
@@ -75,13 +95,17 @@ export const encodeTerms = (terms: SealTerms): Uint8Array => encode(termsFields(
 /** @throws RangeError if the bytes are malformed */
 export const decodeTerms = (bytes: Uint8Array): SealTerms => readTerms(new FieldReader(decode(bytes, 1)));
 
+/** Omits `strictSince`, which a server of 1.0.0-rc.3 could not read here. */
 export const encodeSeal = (seal: Seal): Uint8Array => encode([seal.index, seal.version, ...termsFields(seal)]);
 
 /** @throws RangeError if the bytes are malformed */
-export function decodeSeal(bytes: Uint8Array): Seal {
+export function decodeSeal(bytes: Uint8Array, strictSince: Index | null): Seal {
   const fields = new FieldReader(decode(bytes, 1));
-  return { index: fields.integer(), version: fields.integer(1), ...readTerms(fields) };
+  return { index: fields.integer(), version: fields.integer(1), ...readTerms(fields), strictSince };
 }
 
 /** Returns the seal under which the entry at `index` has run; null if that entry precedes it. */
-export const sealAt = (seal: Seal | null, index: Index): Seal | null => (seal && index > seal.index ? seal : null);
+export function sealAt(seal: Seal | null, index: Index): Seal | null {
+  if (seal === null || index <= seal.index) return null;
+  return index < (seal.strictSince ?? 0) ? { ...seal, strictSince: null } : seal;
+}

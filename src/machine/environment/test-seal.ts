@@ -8,5 +8,5 @@ type Sealable = Pick<MachineDefinition<unknown, unknown, unknown>, 'version' | '
 /** Returns a seal like that of a group that this computer creates, but with a fixed seed; null for a byte machine. */
 export function testSeal(machine: Sealable): Seal | null {
   if (machine.sealedOptionsOf === undefined) return null;
-  return { ...hostRegion(), seed: [0, 0], index: 0, version: machine.version, options: null };
+  return { ...hostRegion(), seed: [0, 0], index: 0, version: machine.version, options: null, strictSince: 0 };
 }

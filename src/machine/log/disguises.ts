@@ -11,6 +11,10 @@
  * | `due-switch` | 65,535                     | has `.dueVERSION@`         | 0.4                   |
  * | `fence`      | 65,535                     | ends in `.sealVERSION@...` | 1.0.0-rc.3            |
  * | `seal`       | the running one, and terms | that of its fence          |                       |
+ *
+ * The **strict fence** follows a fence in its session, and also halts the pages of 1.0.0-rc.3 (C45). It is an upgrade
+ * to 65,535 with terms that they cannot decode. A log-only member of that release cannot halt, but rejects the entry
+ * because of those terms, and so keeps the group's version.
  */
 import type { Index } from '../../core/types.ts';
 import { encodeTerms, type SealTerms } from '../environment/seal.ts';
@@ -96,6 +100,21 @@ export function fencedVersion(session: string): number | null {
 /** Encodes a seal, or an upgrade that carries one. */
 export const sealingUpgrade = (version: number, terms: SealTerms): Uint8Array =>
   encodePayload({ kind: 'upgrade', version, terms: encodeTerms(terms) });
+
+/** No MessagePack value starts with the first byte. */
+const strictMark = [0xc1, 0x01];
+
+/** Encodes a strict fence. With terms, it is also the seal of a new group. */
+export function strictFence(terms?: SealTerms): Uint8Array {
+  const marked = Uint8Array.of(...strictMark, ...(terms === undefined ? [] : encodeTerms(terms)));
+  return encodePayload({ kind: 'upgrade', version: maxVersion, terms: marked });
+}
+
+/** Reads the stored terms of an upgrade to 65,535. Returns null if they are not those of a strict fence. */
+export function readStrictFence(marked: Uint8Array | undefined): { readonly terms: Uint8Array | undefined } | null {
+  if (marked === undefined || strictMark.some((byte, i) => marked[i] !== byte)) return null;
+  return { terms: marked.length > strictMark.length ? marked.subarray(strictMark.length) : undefined };
+}
 
 /** Returns whether the library has opened this session for itself, so that it holds no user's work. */
 export const isLibrarySession = (session: string): boolean => session === dueSession || fencedVersion(session) !== null;

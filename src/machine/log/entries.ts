@@ -11,6 +11,7 @@ import {
   haltsIn,
   isRestoreSession,
   minimumOf,
+  readStrictFence,
   switchedVersion,
 } from './disguises.ts';
 import {
@@ -42,6 +43,16 @@ export interface CommandContent {
   readonly isPlaceholder: boolean;
 }
 
+/** Halts the releases that would ignore a seal (C34), or strict rules (C45). */
+export interface Fence {
+  readonly kind: 'fence';
+  /** The `version` of `sealSession`. */
+  readonly neededFor: number;
+  readonly isStrict: boolean;
+  /** The encoded `SealTerms` with which a strict fence also seals a group that runs the version `neededFor`. */
+  readonly terms?: Uint8Array | undefined;
+}
+
 /** The entries that change how the group runs. */
 export type Setting = StoredAsUpgrade &
   /** Starts a machine version. With encoded `SealTerms`, it also seals the group, or replaces the seal's options. */
@@ -49,8 +60,7 @@ export type Setting = StoredAsUpgrade &
     | { readonly kind: 'upgrade'; readonly terms: Uint8Array | undefined; readonly isFromRestore: boolean }
     /** Seals the group under the version that it runs (C34). */
     | { readonly kind: 'seal'; readonly terms: Uint8Array }
-    /** Halts the releases that would ignore a seal (C34). `neededFor` is the `version` of `sealSession`. */
-    | { readonly kind: 'fence'; readonly neededFor: number }
+    | Fence
     /** Halts the releases that lack accounts (P20) or erasures (P40). Access control ignores it. */
     | { readonly kind: 'halt' }
     /** Sets `minDurableCopies` (D16). */
@@ -177,14 +187,16 @@ function contentAt(bytes: Uint8Array, start: number, session: SessionId, group?:
 function settingOf(version: number, terms: Uint8Array | undefined, session: SessionId, group?: Group): Setting {
   const stored = { version, release: markedRelease(session) };
   const neededFor = fencedVersion(session);
-  if (terms !== undefined && (group === undefined ? neededFor !== null : version === group.running))
+  const strict = version === maxVersion && neededFor !== null ? readStrictFence(terms) : null;
+  if (terms !== undefined && strict === null && (group === undefined ? neededFor !== null : version === group.running))
     return { kind: 'seal', ...stored, terms };
   const copies = minimumOf(version);
   if (copies !== null) return { kind: 'minimum', ...stored, copies };
   if (version === maxVersion) {
     const since = switchedVersion(session);
     if (since !== null) return { kind: 'due-switch', ...stored, since };
-    if (terms === undefined && neededFor !== null) return { kind: 'fence', ...stored, neededFor };
+    if (neededFor !== null && (terms === undefined || strict !== null))
+      return { kind: 'fence', ...stored, neededFor, isStrict: strict !== null, ...strict };
     if (terms === undefined && Object.values(haltsIn(session)).includes(true)) return { kind: 'halt', ...stored };
   }
   return { kind: 'upgrade', ...stored, terms, isFromRestore: isRestoreSession(session) };

@@ -26,6 +26,7 @@ export class ReleaseMachine implements Line {
   readonly hasPeople: AnyDefinition['hasPeople'];
   readonly hasDue: AnyDefinition['hasDue'];
   readonly definedBy: object;
+  readonly canBeStrict: boolean = true;
   readonly head: Release;
   /** The releases that the group is known to have run. */
   readonly #known: readonly Release[];

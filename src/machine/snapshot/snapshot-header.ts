@@ -63,7 +63,12 @@ const unusedStreak: Streak = { at: 0, length: 1, last: '-', marker: '-', isLastR
 function fencedTailOf({ form, minimum, dueSince, streak, sealing }: SnapshotHeader): readonly unknown[] {
   const released = [haltingForm, minimum, haltingForm, minimum, dueSince ?? maxVersion, ...streakFields(unusedStreak)];
   const seal = sealing.kind === 'sealed' ? encodeSeal(sealing.seal) : null;
-  return [...released, form, seal, dueSince, ...streakFields(streak)];
+  if (sealing.kind === 'open' || !sealing.hasStrictFence)
+    return [...released, form, seal, dueSince, ...streakFields(streak)];
+  // C45: the same again, for 1.0.0-rc.3.
+  const strictSince = sealing.kind === 'sealed' ? (sealing.seal.strictSince ?? null) : null;
+  const fenced = [haltingForm, seal, dueSince, ...streakFields(unusedStreak)];
+  return [...released, ...fenced, form, strictSince, ...streakFields(streak)];
 }
 
 const streakFields = (streak: Streak | null): readonly unknown[] =>
@@ -106,10 +111,20 @@ export function readSnapshotHeader(section: Uint8Array, own: number, canRestoreP
 const open: SealState = { kind: 'open' };
 
 function readFencedTail(fields: FieldReader): Pick<SnapshotHeader, 'form' | 'dueSince' | 'streak' | 'sealing'> {
-  const form = fields.integer(1, maxVersion);
-  const sealing: SealState = fields.takeNull()
-    ? { kind: 'fenced' }
-    : { kind: 'sealed', seal: decodeSeal(fields.bytes()) };
+  let form = fields.integer(1, maxVersion);
+  const seal = fields.takeNull() ? null : fields.bytes();
   const dueSince = fields.takeNull() ? null : fields.integer(1, maxVersion);
-  return { form, sealing, dueSince, streak: fields.remaining > 0 ? readStreak(fields) : null };
+  let streak = fields.remaining > 0 ? readStreak(fields) : null;
+  let strictSince: number | null = null;
+  const hasStrictFence = fields.remaining > 0;
+  if (hasStrictFence) {
+    form = fields.integer(1, maxVersion);
+    strictSince = fields.integerOrNull();
+    streak = fields.remaining > 0 ? readStreak(fields) : null;
+  }
+  const sealing: SealState =
+    seal === null
+      ? { kind: 'fenced', hasStrictFence }
+      : { kind: 'sealed', hasStrictFence, seal: decodeSeal(seal, strictSince) };
+  return { form, sealing, dueSince, streak };
 }

@@ -6,19 +6,23 @@
  * - **An upgrade** waits for the fence, and then carries the seal itself.
  * - **Any other group** is sealed as soon as its leader accepts that. Nothing waits for it.
  *
+ * The first two also ask for the strict fence (C45). A leader of 1.0.0-rc.3 cannot put that in force, and every member
+ * rejects it. For the rest of that term, this member asks without it, so the rules run as they do in that release.
+ *
  * With access control only an owner asks, because only an owner's fence takes effect.
  */
 import type { Clock } from '../../clock.ts';
 import type { Raft } from '../../core/raft.ts';
 import type { Random } from '../../core/random.ts';
-import type { NodeId } from '../../core/types.ts';
+import type { NodeId, Term } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { hostOf } from '../../ids.ts';
 import { supportedVersionIn, upgradeTooEarly } from '../../machine/apply/group-version.ts';
 import { isCommand, versionOf } from '../../machine/log/log-command.ts';
 import { isUpgrade } from '../../machine/log/entries.ts';
 import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
-import { haltingPayload, sealingUpgrade, sealSession, whenHarmless } from '../../machine/log/disguises.ts';
+import { haltingPayload, sealingUpgrade, sealSession, strictFence, whenHarmless } from '../../machine/log/disguises.ts';
+import { portableLocale } from '../../machine/environment/portable-locale.ts';
 import type { GroupRegion, Seal } from '../../machine/environment/seal.ts';
 import { Backoff } from '../../retry.ts';
 import type { AttachedPolicy, CommandSigning } from '../member-policy.ts';
@@ -51,6 +55,7 @@ interface Goal {
   readonly version: number;
   /** Whether the fence is sent alone, because a pending upgrade carries the seal. */
   readonly isForUpgrade: boolean;
+  readonly isStrict: boolean;
 }
 
 /** One session that is sent until it has been applied. */
@@ -82,6 +87,8 @@ export class SealRequests {
   /** The seal that this member proposes. Its region and seed are chosen once, because predictions use them. */
   #proposed: Seal | null = null;
   #request: Request | null = null;
+  /** The term whose leader has not put a strict fence in force. */
+  #unstrictIn: Term | null = null;
   /** Why the fence for the pending upgrade was rejected, until `prepareUpgrade` has reported it. */
   #upgradeRefusal: RaftError | null = null;
   /** Each upgrade with its terms, so that a retry sends the same bytes and can reuse their signature. */
@@ -114,6 +121,17 @@ export class SealRequests {
     return this.#mayWrite && (!signing.isActive || signing.author?.role === 'owner');
   }
 
+  get #mayBeStrict(): boolean {
+    const { raft, machine } = this.#init;
+    return machine.definition.canBeStrict === true && raft.contact?.term !== this.#unstrictIn;
+  }
+
+  /** Whether an upgrade needs no further fence. */
+  get #isReadyForUpgrade(): boolean {
+    const { isFenced, hasStrictFence } = this.#init.machine.sealing;
+    return hasStrictFence || (isFenced && !this.#mayBeStrict);
+  }
+
   /** Whether commands wait until the group is sealed. */
   get #isAwaited(): boolean {
     const { seal, unused } = this.#init.machine.sealing;
@@ -140,11 +158,19 @@ export class SealRequests {
 
   #sealFor(version: number): Seal {
     const { machine, random, region } = this.#init;
-    if (this.#proposed?.version === version) return this.#proposed;
+    const strictSince = this.#mayBeStrict ? 0 : null;
+    if (this.#proposed?.version === version && this.#proposed.strictSince === strictSince) return this.#proposed;
     const word = (): number => random.below(2 ** 32);
     const chosen = this.#proposed ?? { timeZone: 'UTC', locale: 'en-US', ...region?.(), seed: [word(), word()] };
     const options = machine.definition.sealedOptionsOf?.(version) ?? null;
-    return (this.#proposed = { ...chosen, index: 0, version, options });
+    return (this.#proposed = {
+      ...chosen,
+      locale: portableLocale(chosen.locale),
+      index: 0,
+      version,
+      options,
+      strictSince,
+    });
   }
 
   /**
@@ -153,7 +179,7 @@ export class SealRequests {
    */
   send(send: (batch: ProposalBatch) => boolean): boolean {
     const { machine, proposals, hasDue } = this.#init;
-    if (machine.seal !== null || !this.#isSealable) return true;
+    if ((machine.seal !== null && machine.sealing.hasStrictFence) || !this.#isSealable) return true;
     const isAwaited = this.#isAwaited;
     const goal = this.#goal(isAwaited);
     if (goal === null) this.#request = null;
@@ -170,19 +196,23 @@ export class SealRequests {
     const isCaughtUp = raft.snapshotPoint()?.term === raft.contact?.term;
     if (!isCaughtUp || !this.#maySeal) return null;
     const running = this.#running;
-    // A group without entries counts as empty. With access control it has some, and no owner may be online later.
-    if (isAwaited)
-      return proposals.pending > 0 || signing.isActive || hasDue() ? { version: running, isForUpgrade: false } : null;
+    const isStrict = this.#mayBeStrict;
+    if (isAwaited) {
+      // A group without entries counts as empty. With access control it has some, and no owner may be online later.
+      const isNeeded = proposals.pending > 0 || signing.isActive || hasDue();
+      return isNeeded ? { version: running, isForUpgrade: false, isStrict } : null;
+    }
     const { isFenced } = machine.sealing;
     const upgrade = proposals.upgrades.first(running);
     if (upgrade !== undefined) {
-      const needsFence = !isFenced && machine.stateError === null && this.#upgradeRefusal === null;
-      return needsFence ? { version: versionOf(upgrade.payload), isForUpgrade: true } : null;
+      const needsFence = !this.#isReadyForUpgrade && machine.stateError === null && this.#upgradeRefusal === null;
+      return needsFence ? { version: versionOf(upgrade.payload), isForUpgrade: true, isStrict } : null;
     }
     this.#upgradeRefusal = null;
+    if (machine.seal !== null) return null;
     // Code that lacks the running version does not know its options.
     if (machine.definition.forProposals(running).version !== running) return null;
-    return { version: isFenced ? running : whenHarmless, isForUpgrade: false };
+    return { version: isFenced ? running : whenHarmless, isForUpgrade: false, isStrict: false };
   }
 
   /** Sends an attempt if one is due. Returns false while it is being signed. */
@@ -209,25 +239,26 @@ export class SealRequests {
     return true;
   }
 
-  #requestFor({ version, isForUpgrade }: Goal): Request {
+  #requestFor({ version, isForUpgrade, isStrict }: Goal): Request {
     const { raft, peers, policy } = this.#init;
     const { upstream, contact, configuration } = raft;
     const link = upstream === null ? null : peers.linkTo(upstream);
     // A leader of 1.0.0-rc.3 refuses such a fence while a voter is away, or an older release is connected to it.
     const members = version === whenHarmless ? [configuration.version, peers.linked.length, peers.departures] : [];
     // A change of the permissions can invalidate a session (P5).
-    const circumstances = [version, isForUpgrade, contact?.term, policy.revision, ...members].join();
+    const circumstances = [version, isForUpgrade, isStrict, contact?.term, policy.revision, ...members].join();
     if (this.#request?.circumstances === circumstances && this.#request.link === link) return this.#request;
     const backoff = new Backoff(firstRetryMs, longestRetryMs);
     return (this.#request = { circumstances, link, backoff, attempt: null, retryAt: null, isAppended: false });
   }
 
-  #newAttempt({ version, isForUpgrade }: Goal): Attempt {
+  #newAttempt({ version, isForUpgrade, isStrict }: Goal): Attempt {
     const { id, raft } = this.#init;
     const running = this.#running;
-    const payloads = isForUpgrade
-      ? [haltingPayload]
-      : [haltingPayload, sealingUpgrade(running, this.#sealFor(running))];
+    const terms = isForUpgrade ? undefined : this.#sealFor(running);
+    const payloads = [haltingPayload];
+    if (isStrict) payloads.push(strictFence(terms));
+    else if (terms !== undefined) payloads.push(sealingUpgrade(running, terms));
     const session = sealSession(hostOf(id), version, raft.appliedIndex);
     return { batch: { session, sequence: 1, known: 0, payloads }, signed: null };
   }
@@ -235,13 +266,15 @@ export class SealRequests {
   /** Ends an attempt that has been applied without reaching its goal. */
   #readOutcome(goal: Goal, request: Request): void {
     if (request.attempt === null) return;
-    const { machine } = this.#init;
+    const { raft, machine } = this.#init;
     const { session, payloads } = request.attempt.batch;
     const verdict = machine.outcomeOf(session, 1)?.verdict;
     const isRejected = verdict?.kind === 'rejected';
     if (!isRejected && machine.lastOf(session) < payloads.length && !machine.isForgotten(session)) return;
     request.attempt = null;
     request.isAppended = false;
+    if (goal.isStrict && verdict?.kind === 'applied' && machine.outcomeOf(session, 2)?.verdict.kind === 'rejected')
+      this.#unstrictIn = raft.contact?.term ?? null;
     const supported = isRejected ? supportedVersionIn(verdict.reason) : null;
     // The versions allow the fence, but its limit was not raised: 1.0.0-rc.2 leads or serves, behind 1.0.0-rc.3.
     const isBlocked = supported !== null && supported >= goal.version;
@@ -269,7 +302,7 @@ export class SealRequests {
     if (!this.#isSealable) return upgrade;
     const version = versionOf(upgrade);
     if (!this.#maySeal) return new RaftError('NOT_ALLOWED', 'only an owner may upgrade the group');
-    if (this.#init.machine.sealing.isFenced) {
+    if (this.#isReadyForUpgrade) {
       const sealing = this.#upgrades.get(upgrade) ?? sealingUpgrade(version, this.#sealFor(version));
       this.#upgrades.set(upgrade, sealing);
       return sealing;

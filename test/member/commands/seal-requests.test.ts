@@ -6,8 +6,8 @@ import { encodeBounded } from '../../../src/machine/data/plain-data.ts';
 import { RaftError } from '../../../src/errors.ts';
 import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
-import { haltingPayload } from '../../../src/machine/log/disguises.ts';
-import { encodePayload, maxVersion, type SessionId } from '../../../src/machine/log/log-command.ts';
+import { haltingPayload, strictFence } from '../../../src/machine/log/disguises.ts';
+import { encodePayload, maxVersion, type SessionId, versionOf } from '../../../src/machine/log/log-command.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { ReplicatedMachine } from '../../../src/machine/replicated-machine.ts';
 import type { ProposalBatch } from '../../../src/member/commands/proposal-queue.ts';
@@ -117,10 +117,13 @@ class Asker {
   }
 
   /** Applies the first `count` entries of the last request. A fence that keeps the ordinary limit is rejected. */
-  answer(fenceLimit = maxVersion, count = 2): this {
+  answer(fenceLimit = maxVersion, count = 2, strictLimit = fenceLimit): this {
+    const limitOf = (payload: Uint8Array): number => {
+      if (payload === haltingPayload) return fenceLimit;
+      return versionOf(payload) === maxVersion ? strictLimit : 1;
+    };
     const { session, payloads } = this.sent.at(-1) ?? expect.fail('nothing was sent');
-    for (const payload of payloads.slice(0, count))
-      this.apply(payload, payload === haltingPayload ? fenceLimit : 1, session);
+    for (const payload of payloads.slice(0, count)) this.apply(payload, limitOf(payload), session);
     return this;
   }
 
@@ -229,6 +232,17 @@ describe('C35 in a new group', () => {
     expect(asker.sent[1]?.session).not.toBe(session);
   });
 
+  test('C45 a leader that rejects the strict fence is asked without it, and the next leader with it', () => {
+    const asker = new Asker([command]).start();
+    const isStrict = (): boolean => asker.requests.expected.seal?.strictSince !== null;
+    asker.step();
+    expect([asker.answer(maxVersion, 2, 1).step(), asker.step(), isStrict()]).toEqual([[false, 1], [false, 2], false]);
+    expect(asker.sent[1]?.payloads.map(versionOf)).toEqual([maxVersion, 1]);
+    asker.raft.contact = { term: ++asker.raft.appliedTerm };
+    expect([asker.step(), isStrict()]).toEqual([[false, 3], true]);
+    expect(asker.answer().machine.seal?.strictSince).toBe(asker.raft.appliedIndex);
+  });
+
   test('even an operation waits while the request is being signed', () => {
     const asker = new Asker([operation]);
     asker.signing.sign.mockReturnValueOnce([haltingPayload]);
@@ -247,7 +261,7 @@ describe('C35 in a new group', () => {
     expect(asker.answer(maxVersion, 1).requests.expected.entries).toBe(1);
     expect(requests.expected.seal).toBe(seal);
     const { session, payloads } = asker.sent[0] ?? expect.fail();
-    asker.apply(payloads[1] ?? expect.fail(), 1, session);
+    asker.apply(payloads[1] ?? expect.fail(), maxVersion, session);
     expect(requests.expected).toMatchObject({ entries: 0, seal: { seed: seal?.seed } });
   });
 
@@ -364,7 +378,7 @@ describe('C35 in a group with unsealed commands', () => {
     const { requests } = asker;
     asker.raft.upstream = alice;
     expect([asker.step(), asker.step(2000), requests.prepareUpgrade(upgrade)]).toEqual([[true, 1], [true, 2], null]);
-    expect(asker.sent[1]?.payloads).toEqual([haltingPayload]);
+    expect(asker.sent[1]?.payloads).toEqual([haltingPayload, strictFence()]);
     expect([asker.answer().step(2000), asker.step(2000)]).toEqual([
       [true, 2],
       [true, 2],

@@ -104,7 +104,7 @@ export function encodeMerge(
     const { head, content } = proposal;
     // The placeholder only takes the sequence number.
     if (!isRepeated(proposal)) return placeholder;
-    isFenced ||= content.kind === 'fence' && content.version <= head.versionLimit;
+    isFenced ||= content.kind === 'fence' && !content.isStrict && content.version <= head.versionLimit;
     // If the fence was compacted, an upgrade with terms would be ignored, and with it the rest of its session.
     return isSetting(content) && !isFenced ? encodeUpgrade(content) : head.payload;
   };
