@@ -45,6 +45,9 @@ const second = (build: Build, more: object = {}): Machine =>
   });
 
 const sealingOf = (group: Draws): string => group.control.replica().member.components.machine.sealing.state.kind;
+const isStrict = (group: Draws): boolean =>
+  typeof group.control.replica().member.components.machine.seal?.strictSince === 'number';
+const versionOf = (group: Draws): number | null => group.control.replica().member.machineVersion;
 const haltOf = (group: Draws): string | undefined => group.status().member.halted?.code;
 
 class Site extends Tabs {
@@ -161,7 +164,7 @@ describe('C35 a new group', () => {
     const site = new Site();
     const group = await site.load(0, today);
     await site.handOver(group, await load(site));
-    expect(await site.outcome(group.propose('draw'))).toBe(1);
+    expect([await site.outcome(group.propose('draw')), isStrict(group)]).toEqual([1, false]);
     expect((await site.load(2, released)).state).toEqual(group.state);
   });
 
@@ -306,5 +309,95 @@ describe('C35 a stored group', () => {
     await site.load(0, today, second(today));
     await site.outcome(upgraded);
     expect(await site.outcome(group.propose('x'))).toBe(1);
+  });
+});
+
+describe('C45 strict rules beside the previous release', () => {
+  const logOnly = statelessMachine as unknown as Machine;
+
+  test.each([
+    ['without roles', {}],
+    ['with roles', { may: 'editor' }],
+  ])('a new group %s halts its page, from the log and from a snapshot', async (_, more) => {
+    const site = new Site();
+    const load = (build: Build): Promise<Draws> => site.load(1, build, drawsOf(build, more));
+    const group = await site.load(0, today, drawsOf(today, more));
+    const early = await load(released);
+    await site.outcome(group.propose('draw'));
+    await site.pass(1000);
+    expect([isStrict(group), haltOf(early), early.state]).toEqual([true, 'UPGRADE_REQUIRED', []]);
+
+    await site.outcome((await load(today)).snapshot());
+    const rolledBack = await load(released);
+    expect([haltOf(rolledBack), rolledBack.state]).toEqual(['UPGRADE_REQUIRED', []]);
+    expect((await load(today)).state).toEqual(group.state);
+  });
+
+  test('its server stores a strict group, leads it through an upgrade, and gives a newcomer the snapshot', async () => {
+    const site = new Site();
+    const group = await site.load(0, today);
+    await site.load(1, released, logOnly);
+    await site.outcome(group.propose('draw'));
+    await site.outcome(group.snapshot());
+    const servers = [await site.load(1, released, logOnly), await site.load(2, released, logOnly)] as const;
+    expect(servers.map((server) => [haltOf(server), versionOf(server)])).toEqual([
+      [undefined, 1],
+      [undefined, 1],
+    ]);
+
+    const updated = await site.load(0, today, second(today));
+    await site.promote(updated, servers[0]);
+    await site.handOver(updated, servers[1]);
+    await site.outcome(updated.upgrade());
+    await site.outcome(updated.propose('draw'));
+    site.leave(0);
+    const newcomer = await site.load(3, today, second(today));
+    await site.outcome(newcomer.barrier());
+    expect([isStrict(newcomer), newcomer.state]).toEqual([true, updated.state]);
+    expect(servers.map(versionOf)).toEqual([2, 2]);
+  });
+
+  test.each([
+    ['page', (site: Site) => site.load(1, released, second(released))],
+    ['server', (site: Site) => site.load(1, released, logOnly)],
+  ])('under its %s as the leader, a group upgrades without them', async (_, load) => {
+    const site = new Site();
+    await site.outcome((await site.load(0, released)).propose('draw'));
+    const group = await site.load(0, today, second(today));
+    const leader = await load(site);
+    await site.handOver(group, leader);
+    await site.outcome(group.upgrade());
+    await site.outcome(group.propose('draw'));
+    const old = await site.load(2, released, second(released));
+    expect([isStrict(group), haltOf(leader), old.state]).toEqual([false, undefined, group.state]);
+  });
+
+  test('a machine that its package has defined asks for no strict rules, and halts where a group has them', async () => {
+    const site = new Site();
+    const lenient = await site.load(0, today, drawsOf(released));
+    expect([await site.outcome(lenient.propose('draw')), isStrict(lenient)]).toEqual([1, false]);
+
+    const strict = await site.load(1, today, drawsOf(today), '');
+    const mixed = await site.load(2, today, drawsOf(released), strict.invite);
+    await site.outcome(strict.propose('draw'));
+    await site.pass(1000);
+    expect([haltOf(mixed), mixed.state]).toEqual(['UPGRADE_REQUIRED', []]);
+  });
+
+  test('its group keeps its pages until the next version, which halts even one with the new rules', async () => {
+    const site = new Site();
+    await site.outcome((await site.load(0, released)).propose('draw'));
+    const group = await site.load(0, today, second(today));
+    const old = await site.load(1, released, second(released));
+    await site.outcome(group.propose('draw'));
+    await site.outcome(old.barrier());
+    const { state } = old;
+    expect([isStrict(group), state]).toEqual([false, group.state]);
+
+    await site.outcome(group.upgrade());
+    await site.outcome(group.propose('draw'));
+    await site.pass(1000);
+    expect([isStrict(group), haltOf(old), old.state]).toEqual([true, 'UPGRADE_REQUIRED', state]);
+    expect((await site.load(1, today, second(today))).state).toEqual(group.state);
   });
 });
