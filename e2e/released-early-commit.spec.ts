@@ -15,7 +15,7 @@ async function mixedCluster({ cluster, lists }: Fixtures) {
     url =
       typeof page === 'string'
         ? lists({ autopilot: false }).url.replace('library.html', `released-${page}.html`)
-        : lists({ ...page, autopilot: false, earlyCommit: true }).url;
+        : lists({ ...page, autopilot: false, earlyCommit: true, isShared: true }).url;
     return group.join();
   };
   return { group, join };

@@ -57,7 +57,7 @@ for (const [first, second, long] of pairs) {
     lists,
   }) => {
     let build: Build = first;
-    const { url, ...listOptions } = lists();
+    const { url, ...listOptions } = lists({ isShared: true });
     const pageOf = (): string => withBuild(url, build);
     const group = await cluster({ members: 1, ...listOptions, url: pageOf });
     const [a] = group.members;
@@ -84,7 +84,7 @@ for (const [first, second, long] of pairs) {
     lists,
   }) => {
     let build: Build = first;
-    const { url, ...listOptions } = lists({ hasServer: false });
+    const { url, ...listOptions } = lists({ hasServer: false, isShared: true });
     const pageOf = (): string => withBuild(url, build);
     const group = await cluster({ members: 1, isolation: 'none', ...listOptions, url: pageOf });
     const [a] = group.members;
@@ -131,7 +131,7 @@ for (const [first, second, long] of pairs) {
     lists,
   }) => {
     let build: Build = first;
-    const { url } = lists();
+    const { url } = lists({ isShared: true });
     const pageOf = (): string => withBuild(url, build);
     const group = await cluster({ members: 1, machine: signedLines, url: pageOf, enter: enterWithRoles });
     const [owner] = group.members;
@@ -174,7 +174,7 @@ for (const [first, second] of pairs) {
   }) => {
     let build: Build = first;
     // Under `minVoters`, a voter that only closes keeps its vote.
-    const { url, ...listOptions } = lists({ autopilot: { minVoters: 3, stableMs: 100 } });
+    const { url, ...listOptions } = lists({ autopilot: { minVoters: 3, stableMs: 100 }, isShared: true });
     const group = await cluster({ members: 1, ...listOptions, url: () => withBuild(url, build) });
     const [leader] = group.members;
     build = second;
@@ -211,7 +211,7 @@ for (const [first, second] of pairs) {
   }) => {
     let build: Build = first;
     let name = 'kitchen';
-    const { url, ...listOptions } = lists({ autopilot: { minVoters: 3, stableMs: 100 } });
+    const { url, ...listOptions } = lists({ autopilot: { minVoters: 3, stableMs: 100 }, isShared: true });
     const enter = enterRoom(() => name);
     const group = await cluster({ members: 1, ...listOptions, url: () => withBuild(url, build), enter });
     const [leaver] = group.members;

@@ -8,6 +8,7 @@ import { defineMachine } from '../src/machine/define/reducer.ts';
 import { createServer, notNow } from '../src/server/index.ts';
 import { expect, test } from './fixtures.ts';
 import type { Flotilla, Refusal } from './pages/offer.ts';
+import { lenient } from '../test/released/lenient.ts';
 
 /** The pages evaluate the source of this function. */
 const notesBy = (define: typeof defineMachine) =>
@@ -44,7 +45,7 @@ async function startApplication(context: BrowserContext, site: string, directory
   const http = createHttpServer();
   server.attach(http);
   await once(http.listen(0, '127.0.0.1'), 'listening');
-  const rules = notesBy(defineMachine);
+  const rules = lenient(notesBy(defineMachine));
   const backend = await server.open({ name: 'board', machine: rules });
   // Cookies ignore ports.
   const host = `${new URL(site).hostname}:${(http.address() as AddressInfo).port}`;

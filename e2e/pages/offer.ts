@@ -1,6 +1,7 @@
 /** Defines the globals of the library-only test pages, through which tests call the library as an application does. */
 import type * as flotilla from '../../src/index.ts';
 import type { ListMachine } from '../machine.ts';
+import { lenient } from '../../test/released/lenient.ts';
 
 export type Flotilla = typeof flotilla;
 
@@ -12,6 +13,8 @@ export interface PageOptions
   extends flotilla.TabOptions, Pick<Options, 'autopilot' | 'earlyCommit' | 'guest' | 'timing'> {
   /** The version of the machine to run. Default: 1. */
   readonly version?: 1 | 2;
+  /** Whether the page's groups stay open to pages of the previous release. */
+  readonly isShared?: boolean;
 }
 
 /**
@@ -24,7 +27,7 @@ export type Refusal = (error: unknown) => string;
  * Sets the globals `flotilla`, `options` and `refusal`. The query string supplies the options and the machine version.
  */
 export function offer(library: Flotilla, one: ListMachine, two: ListMachine = one): void {
-  const { version, ...given } = JSON.parse(decodeURIComponent(location.search.slice(1))) as PageOptions;
+  const { version, isShared, ...given } = JSON.parse(decodeURIComponent(location.search.slice(1))) as PageOptions;
   // Promotes new members to voters quickly, because most tests wait for that.
   const options: Options = {
     machine: version === 2 ? two : one,
@@ -35,4 +38,8 @@ export function offer(library: Flotilla, one: ListMachine, two: ListMachine = on
   const refusal: Refusal = (error) =>
     error instanceof library.RaftError ? `${error.code} ${error.outcome}` : String(error);
   Object.assign(globalThis, { flotilla: library, options, refusal });
+  if (isShared !== true) return;
+  lenient(one);
+  const defineMachine = (...rules: Parameters<Flotilla['defineMachine']>) => lenient(library.defineMachine(...rules));
+  Object.assign(globalThis, { flotilla: { ...library, defineMachine } });
 }

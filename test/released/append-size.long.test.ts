@@ -4,9 +4,10 @@ import { signalingUrl, Tabs } from '../host/tabs.ts';
 import { previous } from './archives.ts';
 import { notesBy } from './server-groups.ts';
 import { builds, openHost } from './virtual-hosts.ts';
+import { lenient } from './lenient.ts';
 
 const { today, [previous]: released } = builds;
-const notes = notesBy(today.defineMachine);
+const notes = lenient(notesBy(today.defineMachine));
 const oldNotes = notesBy(released.defineMachine);
 const largest = { maxAppendBytes: 1024 * 1024 };
 
@@ -41,7 +42,7 @@ test('the largest append of tiny commands stays within the number of fields that
   };
   const tabs = new Tabs();
   const leader = await tabs.opened(
-    openHost(tabs, 0, today).create(today.defineMachine(counter), signalingUrl, {
+    openHost(tabs, 0, today).create(lenient(today.defineMachine(counter)), signalingUrl, {
       ...largest,
       snapshots: { newcomersSkipLog: false },
     }),

@@ -17,11 +17,12 @@ import { closedAfterTest, serve, today } from './proxied-server.ts';
 import { released } from './released-code.ts';
 import type { Package } from './released-package.ts';
 import { notesBy, signedNotesBy } from './server-groups.ts';
+import { lenient } from './lenient.ts';
 
 const builds = { today, [previous]: released };
 const storedNotes = [...consumedNotes, ...pendingNotes];
-const boardOf = (build: Package) => ({ name: 'Board', machine: signedNotesBy(build.defineMachine) });
-const ledgerOf = (build: Package) => ({ name: 'ledger', machine: notesBy(build.defineMachine) });
+const boardOf = (build: Package) => ({ name: 'Board', machine: lenient(signedNotesBy(build.defineMachine)) });
+const ledgerOf = (build: Package) => ({ name: 'ledger', machine: lenient(notesBy(build.defineMachine)) });
 
 /** Extracts `server.br`, and returns a function that returns the path of one of its folders. */
 function extractServer(): (folder: 'data' | 'backups' | 'ann') => string {

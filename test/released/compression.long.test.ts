@@ -4,6 +4,7 @@ import { signalingUrl, Tabs } from '../host/tabs.ts';
 import { instantGzip } from '../server-simulation/world/instant-gzip.ts';
 import { notesBy } from './server-groups.ts';
 import { builds, mixedPairs, openHost } from './virtual-hosts.ts';
+import { lenient } from './lenient.ts';
 
 const text = 'x'.repeat(50_000);
 
@@ -22,11 +23,19 @@ test.each([...mixedPairs, ['today', 'today'] as const])(
     const tabs = new Tabs();
     const ofLeader = builds[first];
     const ofFollower = builds[second];
-    const creating = openHost(tabs, 0, ofLeader).create(notesBy(ofLeader.defineMachine), signalingUrl, options);
+    const creating = openHost(tabs, 0, ofLeader).create(
+      lenient(notesBy(ofLeader.defineMachine)),
+      signalingUrl,
+      options,
+    );
     const leader = await tabs.opened(creating);
     await tabs.outcome(leader.propose(text));
     await tabs.outcome(leader.snapshot());
-    const joining = openHost(tabs, 1, ofFollower).join(notesBy(ofFollower.defineMachine), leader.invite, options);
+    const joining = openHost(tabs, 1, ofFollower).join(
+      lenient(notesBy(ofFollower.defineMachine)),
+      leader.invite,
+      options,
+    );
     const follower = await tabs.opened(joining);
     await tabs.outcome(follower.barrier(), 1);
     for (const group of [leader, follower]) await tabs.outcome(group.propose(text));

@@ -19,6 +19,7 @@ import { freshDirectory, ServerProcess } from '../cli/server-process.ts';
 import { EarlyCommits } from '../early-commits.ts';
 import { released, releasedCli } from './released-code.ts';
 import { notesBy } from './server-groups.ts';
+import { lenient } from './lenient.ts';
 
 type Notes = Group<readonly string[], string, number>;
 type Options = OpeningOptions<unknown>;
@@ -30,7 +31,7 @@ const patiently = { timeout: 30_000 };
 const patientCall = { timeoutMs: 30_000 };
 
 async function enter(host: Host, define: typeof defineMachine, target: Target, options: Options): Promise<Notes> {
-  const machine = notesBy(define);
+  const machine = lenient(notesBy(define));
   if (typeof target === 'string') return host.create(machine, target, options);
   const group = await host.join(machine, target.invite, options);
   await expect.poll(() => group.members.list.map(({ id }) => id), patiently).toContain(group.memberId);

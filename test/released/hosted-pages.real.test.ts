@@ -6,6 +6,7 @@ import type { List, list } from '../host/tabs.ts';
 import { guardedAt2, listAt } from '../server/backend/backend-machines.ts';
 import { createInPage, mount, polling } from '../server/mounted.ts';
 import { released } from './released-code.ts';
+import { lenient } from './lenient.ts';
 
 const definition = {
   name: 'list',
@@ -13,8 +14,8 @@ const definition = {
   apply: (state: string[], command: string) => ({ state: [...state, command], result: state.length + 1 }),
 };
 
-const open: typeof list = defineMachine(definition);
-const guarded: typeof list = defineMachine({ ...definition, may: 'editor' });
+const open: typeof list = lenient(defineMachine(definition));
+const guarded: typeof list = lenient(defineMachine({ ...definition, may: 'editor' }));
 
 async function joinAsReleased(invite: string, machine: typeof list): Promise<List> {
   const database = await released.LevelDatabase.open(freshDirectory());

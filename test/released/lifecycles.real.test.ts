@@ -20,6 +20,7 @@ import { closedAfterTest, serve, today } from './proxied-server.ts';
 import { released } from './released-code.ts';
 import type { Package } from './released-package.ts';
 import { signedNotesBy } from './server-groups.ts';
+import { lenient } from './lenient.ts';
 
 vi.setConfig({ testTimeout: 90_000 });
 
@@ -108,7 +109,7 @@ describe.each([
 
   test('applies the scheduled command without a visitor, and repeats no earlier one', async () => {
     const apply = vi.fn(applyTimer);
-    const machine = timersOf(build, apply).machine;
+    const machine = lenient(timersOf(build, apply).machine);
     const { flotilla } = await start({ machines: (name) => (name === 'timers' ? machine : null) });
     await expect.poll(() => apply.mock.calls.map(([, command]) => command), polling).toContainEqual({ id: 'pending' });
 
@@ -122,7 +123,7 @@ describe.each([
 
   test.each(['erased', 'merged'] as const)('keeps the commands, authors and removal of `%s`', async (name) => {
     const { flotilla, browserOfAnn } = await start();
-    const machine = signedNotesBy(build.defineMachine);
+    const machine = lenient(signedNotesBy(build.defineMachine));
     const backend = await closedAfterTest(flotilla.open({ name, machine }));
     const ann = await signIn(flotilla, pages, name, 'ann', browserOfAnn);
     await ann.propose('today');
@@ -174,7 +175,7 @@ test.skipIf(!hasPostgres).each([
   const url = await loadDump(extractStore('postgres'));
   const start = async (build: Package) => {
     const flotilla = await serve(build, { store: build.postgres(poolFor(url)), log: () => undefined });
-    const machine = signedNotesBy(build.defineMachine);
+    const machine = lenient(signedNotesBy(build.defineMachine));
     return { flotilla, group: await closedAfterTest(flotilla.open({ name: 'merged', machine })) };
   };
   const owner = await start(builds[first]);

@@ -20,6 +20,7 @@ import { list, type List, Tabs } from '../host/tabs.ts';
 import { mount, polling } from '../server/mounted.ts';
 import { type Build, released } from './released-code.ts';
 import { notesBy, signedNotesBy } from './server-groups.ts';
+import { lenient } from './lenient.ts';
 
 const today: Build = { ...node, defineMachine, openHostWith, socketConnect };
 
@@ -82,7 +83,7 @@ test.each([
   ['without', notesBy],
   ['with', signedNotesBy],
 ])('D16 a released page follows the minimum, %s access control, and counts as a disk', async (_, by) => {
-  const machineOf = (build: Build) => by(build.defineMachine) as ReturnType<typeof notesBy>;
+  const machineOf = (build: Build) => lenient(by(build.defineMachine)) as ReturnType<typeof notesBy>;
   const { flotilla } = await mount();
   const page = await (await browser()).host.create(machineOf(today), signalingOf(flotilla.address('board')));
   await expect.poll(() => page.status().server?.isHosted, polling).toBe(true);

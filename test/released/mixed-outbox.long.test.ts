@@ -5,9 +5,10 @@ import { hostId, keys, signalingUrl, Tabs } from '../host/tabs.ts';
 import { previous } from './archives.ts';
 import { notesBy } from './server-groups.ts';
 import { builds, openHost } from './virtual-hosts.ts';
+import { lenient } from './lenient.ts';
 
 const { today, [previous]: released } = builds;
-const notes = notesBy(today.defineMachine);
+const notes = lenient(notesBy(today.defineMachine));
 const options = { autopilot: false };
 
 test.each([0, 60_000])('it applies each command once and in order, after a delay of %i ms', async (delayMs) => {

@@ -7,6 +7,7 @@ import { expect, test } from 'vitest';
 import { signalingUrl, Tabs } from '../host/tabs.ts';
 import { notesBy } from './server-groups.ts';
 import { builds, mixedPairs, openHost } from './virtual-hosts.ts';
+import { lenient } from './lenient.ts';
 
 const visitors = 70;
 
@@ -15,12 +16,12 @@ test.each(mixedPairs)(
   { timeout: 120_000 },
   async (ours, theirs) => {
     const tabs = new Tabs();
-    const notes = notesBy(builds[theirs].defineMachine);
+    const notes = lenient(notesBy(builds[theirs].defineMachine));
     const options = { snapshots: { newcomersSkipLog: true } };
     const leader = await tabs.opened(openHost(tabs, 0, builds[theirs]).create(notes, signalingUrl, options));
     const visit = async (number: number) => {
       const host = openHost(tabs, number, builds[ours]);
-      const group = await tabs.outcome(host.join(notesBy(builds[ours].defineMachine), leader.invite));
+      const group = await tabs.outcome(host.join(lenient(notesBy(builds[ours].defineMachine)), leader.invite));
       await tabs.outcome(group.propose(`note ${number}`));
       expect(group.state).toEqual(leader.state);
       const { snapshotsInstalled } = group.metrics().counters;

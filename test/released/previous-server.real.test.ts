@@ -10,6 +10,7 @@ import { asJson, bookingRules, recordedZone } from './bookings.ts';
 import { closedAfterTest, serve, today } from './proxied-server.ts';
 import { released } from './released-code.ts';
 import type { Package } from './released-package.ts';
+import { lenient } from './lenient.ts';
 
 const made = (madeBy('fbf8df9a') as { readonly server: { readonly id: GroupId; readonly state: object } }).server;
 const options = { keepVote: true, log: () => undefined };
@@ -25,7 +26,8 @@ function unpack(path: 'data' | 'backups'): string {
   return join(folder, path);
 }
 
-const machineOf = (build: Package) => build.defineMachine(bookingRules(build === today ? Table : released.Table));
+const machineOf = (build: Package) =>
+  lenient(build.defineMachine(bookingRules(build === today ? Table : released.Table)));
 
 /** Checks the stored state in the backend and in a page of each build, and that all three then write together. */
 async function expectShared(flotilla: FlotillaServer, build: Package): Promise<void> {

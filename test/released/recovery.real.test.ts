@@ -7,13 +7,14 @@ import { temporaryFolder } from '../server/hosting/fixture.ts';
 import { mount, polling } from '../server/mounted.ts';
 import { released } from './released-code.ts';
 import { notesBy, signedNotesBy } from './server-groups.ts';
+import { lenient } from './lenient.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
 async function mergeAfterRollback<State>(
   machineBy: (define: typeof defineMachine) => MachineDefinition<State, string, number>,
 ) {
-  const board = { name: 'board', machine: machineBy(defineMachine) };
+  const board = { name: 'board', machine: lenient(machineBy(defineMachine)) };
   let server = await mount({ keepVote: true });
   const { id, invite } = await server.flotilla.open(board);
   const directory = temporaryFolder();

@@ -10,11 +10,14 @@ import { callEntry } from '../machine/log.ts';
 import { guardedTimers, timers, withDue, withoutDue } from '../machine/timers.ts';
 import { mount, polling } from '../server/mounted.ts';
 import { released, releasedCli } from './released-code.ts';
+import { lenient } from './lenient.ts';
 
 const guarded = { ...withoutDue, may: 'editor' };
 
-const sharedTimers = defineMachine(withDue);
-const sharedGuardedTimers = defineMachine({ ...withDue, may: (_state, _command, { role }) => role !== 'server' });
+const sharedTimers = lenient(defineMachine(withDue));
+const sharedGuardedTimers = lenient(
+  defineMachine({ ...withDue, may: (_state, _command, { role }) => role !== 'server' }),
+);
 
 test.each([
   ['without', sharedTimers, released.defineMachine(withoutDue)],
@@ -24,7 +27,7 @@ test.each([
   async (_, machine, earlier) => {
     const { flotilla } = await mount();
     const database = await released.LevelDatabase.open(freshDirectory());
-    const before = machine === sharedTimers ? defineMachine(withoutDue) : defineMachine(guarded);
+    const before = lenient(machine === sharedTimers ? defineMachine(withoutDue) : defineMachine(guarded));
     const backend = await flotilla.open({ name: 'lot', machine: before });
     const { invite } = backend;
     const old = await released.joinGroup({ machine: earlier, invite, database });

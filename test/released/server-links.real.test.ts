@@ -9,9 +9,10 @@ import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
 import { freshDirectory, ServerProcess } from '../cli/server-process.ts';
 import { type Build, released, releasedCli } from './released-code.ts';
 import { notesBy } from './server-groups.ts';
+import { lenient } from './lenient.ts';
 
 const today: Build = { ...node, defineMachine, openHostWith, socketConnect };
-const notes = notesBy(defineMachine);
+const notes = lenient(notesBy(defineMachine));
 const patiently = { timeout: 30_000 };
 
 /** Opens a host without WebRTC, and records the kind of each WebSocket that it opens. */

@@ -11,9 +11,10 @@ import { countingPage } from '../server/edge/counting-page.ts';
 import { listBy } from '../server/edge/machines.ts';
 import { Workerd } from '../server/edge/workerd.ts';
 import { temporaryFolder } from '../server/hosting/fixture.ts';
+import { lenient } from './lenient.ts';
 import { releasedEntry } from './released-code.ts';
 
-const list = listBy(defineMachine);
+const list = lenient(listBy(defineMachine));
 const released = (folder: string): string => releasedEntry(`${folder}/index.js`);
 const current = (folder: string): string => resolve('src', folder === 'edge' ? 'server/edge' : folder, 'index.ts');
 const directions = [

@@ -2,15 +2,19 @@
 import { expect, test } from 'vitest';
 import type { Host } from '../../src/host/host.ts';
 import { forceNewGeneration } from '../../src/features/recovery/new-generation.ts';
-import { listCalled, type List, Tabs } from '../host/tabs.ts';
+import { listCalled, type List, signalingUrl, Tabs } from '../host/tabs.ts';
 import { previous } from './archives.ts';
 import { builds, openHost } from './virtual-hosts.ts';
+import { lenient } from './lenient.ts';
 
 test('M25 a host yields to a survivor of the previous release, which can also open its store afterwards', async () => {
   const tabs = new Tabs();
-  const { hosts, groups } = await tabs.gather(2);
-  const [founder = expect.fail()] = groups;
+  const list = lenient(listCalled('list'));
+  const hosts = [tabs.open(0), tabs.open(1)] as const;
+  const founder = await tabs.opened(hosts[0].create(list, signalingUrl));
   const { id, invite } = founder;
+  await tabs.opened(hosts[1].join(list, invite));
+  await tabs.until(() => founder.members.list.length === 2, 'two members');
   await tabs.outcome(founder.propose('shared'));
   await tabs.pass(1000);
   for (const host of hosts) host.close();
@@ -21,7 +25,6 @@ test('M25 a host yields to a survivor of the previous release, which can also op
     let calls = 0;
     await forceNewGeneration(database, record, (length) => new Uint8Array(length).fill(byte).fill(calls++, 1, 2));
   }
-  const list = listCalled('list');
   const open = (host: Host): Promise<List> => tabs.opened(host.join(list, invite));
   const old = await open(openHost(tabs, 0, builds[previous]));
   const host = openHost(tabs, 1, builds.today);

@@ -15,11 +15,12 @@ import { compileCommand } from '../compiled-command.ts';
 import { freshDirectory, ServerProcess } from '../cli/server-process.ts';
 import { type Build, released } from './released-code.ts';
 import { notesBy } from './server-groups.ts';
+import { lenient } from './lenient.ts';
 
 type Notes = Group<readonly string[], string, number>;
 
 const today: Build = { ...node, defineMachine, openHostWith, socketConnect };
-const notes = notesBy(defineMachine);
+const notes = lenient(notesBy(defineMachine));
 const patiently = { timeout: 30_000 };
 const tuned = { compression: true, snapshots: { trailingEntries: 0 } };
 const text = 'x'.repeat(900_000);

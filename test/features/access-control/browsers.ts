@@ -24,15 +24,18 @@ export interface AuthoredText {
 
 export type SayingsMachine = MachineDefinition<readonly AuthoredText[], string, number>;
 
-export const sayings: SayingsMachine = defineMachine({
-  name: 'sayings',
-  initial: [] as readonly AuthoredText[],
-  may: 'editor',
-  apply: (state, text: string, { author }) => ({
-    state: [...state, { by: author.id, text }],
-    result: state.length + 1,
-  }),
-});
+export const defineSayings = (): SayingsMachine =>
+  defineMachine({
+    name: 'sayings',
+    initial: [] as readonly AuthoredText[],
+    may: 'editor',
+    apply: (state, text: string, { author }) => ({
+      state: [...state, { by: author.id, text }],
+      result: state.length + 1,
+    }),
+  });
+
+export const sayings: SayingsMachine = defineSayings();
 
 export type Sayings = Group<readonly AuthoredText[], string, number>;
 

@@ -9,7 +9,11 @@ import { TestBrowser } from '../../host/browser.ts';
 import { signalingUrl, Tabs } from '../../host/tabs.ts';
 import { previous } from '../../released/archives.ts';
 import { builds } from '../../released/virtual-hosts.ts';
-import { sayings, type Sayings } from './browsers.ts';
+import { defineSayings, type Sayings } from './browsers.ts';
+import { lenient } from '../../released/lenient.ts';
+
+/** Pages of the previous release can run in this machine's groups. */
+const shared = lenient(defineSayings());
 
 export type Platform = 'browser' | 'process' | 'previous';
 
@@ -81,9 +85,9 @@ export class Device {
     const { hasOutbox: outbox, earlyCommit } = this;
     const options = { autopilot: false, snapshots: { trailingEntries: 0 }, confirmLink, outbox, earlyCommit };
     const stored = this.#group && (await this.database.group(this.#group.id));
-    if (link !== undefined) this.#group = await host.join(sayings, link, options);
-    else if (stored === null) this.#group = await host.create(sayings, signalingUrl, options);
-    else this.#group = await host.open(sayings, stored, options);
+    if (link !== undefined) this.#group = await host.join(shared, link, options);
+    else if (stored === null) this.#group = await host.create(shared, signalingUrl, options);
+    else this.#group = await host.open(shared, stored, options);
     this.group.presence.set({ name: this.#name });
     this.group.on('conflict', ({ code }) => void this.conflicts.push(code));
     this.group.on('stopped', ({ code }) => {
@@ -100,7 +104,7 @@ export class Device {
     const { database } = this;
     const host = this.#browser.openOn(new MemoryDatabase(database, this.#stores), number);
     const stored = (await database.group(this.group.id)) ?? expect.fail();
-    return this.#club.outcome(host.open(sayings, stored, { autopilot: false, outbox: this.hasOutbox }), 20);
+    return this.#club.outcome(host.open(shared, stored, { autopilot: false, outbox: this.hasOutbox }), 20);
   }
 
   /** Forces a recovery, and opens the group again once that is stored. */

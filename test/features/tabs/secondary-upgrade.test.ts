@@ -7,6 +7,7 @@ import { list, type List, signalingUrl, Tabs } from '../../host/tabs.ts';
 const newer = defineMachine({
   name: 'list',
   version: 2,
+  previous: list,
   initial: [] as string[],
   migrate: (state: unknown) => state as string[],
   apply: (state: string[], command: string) => ({ state: [...state, command], result: state.length + 1 }),

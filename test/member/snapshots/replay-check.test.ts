@@ -3,6 +3,7 @@ import { defineByteMachine, defineMachine, developmentMode } from '../../../src/
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { openCluster } from '../../../toolkit/testing/index.ts';
 import { SimStorage } from '../../../toolkit/world/sim-storage.ts';
+import { lenient } from '../../released/lenient.ts';
 
 type Machine = MachineDefinition<unknown, unknown, unknown>;
 
@@ -101,8 +102,8 @@ test('reports neither a migration nor a rollback of the code', async () => {
   expect(warnings).toEqual([]);
 });
 
-test('accepts a version without previous that reaches the same state, or migrates a snapshot', async () => {
-  const { cluster, page, write, reload } = await openPage(v1);
+test('before strict rules, accepts a version without previous that reaches the same state, or migrates a snapshot', async () => {
+  const { cluster, page, write, reload } = await openPage(lenient(defineMachine(base)));
   await write(1);
   expect((await reload(defineMachine({ ...base, version: 2 }))).halted).toBeNull();
   await reload(v1);

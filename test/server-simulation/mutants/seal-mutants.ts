@@ -15,7 +15,7 @@ const mutant = (path: string, focus: ServerMutant['focus'], edit: Edit): ServerM
 
 export const sealMutants: readonly ServerMutant[] = [
   mutant('snapshot', 'personal-links', {
-    file: 'src/machine/replicated-machine.ts',
+    file: 'src/machine/apply/running-version.ts',
     right: 'this.sealing.restored(sealing,',
     wrong: "this.sealing.restored({ kind: 'fenced' },",
   }),

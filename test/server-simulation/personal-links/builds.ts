@@ -6,6 +6,7 @@ import { unsealed } from '../../released/unsealed.ts';
 import { currentLibrary, type Library } from '../browser.ts';
 import { checkReading, type Reading, takeReading } from '../model/readings.ts';
 import type { Report } from '../report.ts';
+import { lenient } from '../../released/lenient.ts';
 
 /** A command, and the id of the user to whom the group has attributed it. */
 export interface Note {
@@ -35,7 +36,7 @@ export function machineOf(build: Build, report: Report): MachineDefinition<reado
       return { state: [...notes, { text, author: context.author.id, reading }], result: null };
     },
   });
-  return build === currentBuild ? machine : unsealed(machine);
+  return build === currentBuild ? lenient(machine) : unsealed(machine);
 }
 
 export const currentBuild: Build = { ...currentLibrary, joinByInvite, defineMachine };

@@ -47,7 +47,12 @@ const rules = {
 export const list: MachineDefinition<string[], string, null> = defineMachine(rules);
 
 /** The next version of `list`. An upgrade to it halts the tabs that run `list`. */
-const nextList: typeof list = defineMachine({ ...rules, version: 2, migrate: (items: unknown) => items as string[] });
+const nextList: typeof list = defineMachine({
+  ...rules,
+  version: 2,
+  previous: list,
+  migrate: (items: unknown) => items as string[],
+});
 
 const features = featuresWith({ ...optionalCode, history: () => Promise.resolve({ createHistory }) });
 

@@ -10,6 +10,7 @@ import { temporaryFolder } from '../hosting/fixture.ts';
 import { mount, type Mounted, polling } from '../mounted.ts';
 import { board, newBrowser, type Notes, signIn, stopsWith, withAccounts } from '../namespaces/account-fixture.ts';
 import { poolFor } from '../stores/postgres/fixture.ts';
+import { lenient } from '../../released/lenient.ts';
 
 vi.setConfig({ testTimeout: 90_000 });
 
@@ -130,7 +131,7 @@ test('P41 waits for a change feed, which loses no command', async () => {
 
 test('P40 pages of the previous release apply the erasure, and restore its snapshot', async () => {
   const { flotilla } = await mount(withAccounts);
-  const backend = await flotilla.open({ ...board, machine: signedNotesBy(defineMachine) });
+  const backend = await flotilla.open({ ...board, machine: lenient(signedNotesBy(defineMachine)) });
   const open = async (name: string) => {
     const options = {
       server: flotilla.address(board.name),

@@ -23,6 +23,7 @@ import { board, hasRole, newBrowser, stopsWith, withAccounts } from '../namespac
 import { poolFor, usePostgres } from '../stores/postgres/fixture.ts';
 import { counter, name } from './application.ts';
 import { Deployment, type LocalProcess, metricOf, type Reachable, Relay } from './fixture.ts';
+import { lenient } from '../../released/lenient.ts';
 
 const database = usePostgres();
 const ofCounter = { name, machine: counter };
@@ -141,7 +142,7 @@ describe.skipIf(!hasPostgres)('routing', () => {
   test.each(['', name])('released pages use the namespace "%s" through another process', async (which) => {
     const deployment = await Deployment.open(database());
     const owner = await deployment.start();
-    const notes = notesBy(defineMachine);
+    const notes = lenient(notesBy(defineMachine));
     const creator = await (await visitor()).create(notes, signalingOf(owner.flotilla.address(which)));
     await expect.poll(() => creator.status().member.role).toBe('follower');
     const other = await deployment.start();

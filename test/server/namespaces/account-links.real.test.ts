@@ -9,6 +9,7 @@ import { signedNotesBy } from '../../released/server-groups.ts';
 import { temporaryFolder } from '../hosting/fixture.ts';
 import { mount, polling } from '../mounted.ts';
 import { board, hasRole, type Notes, signIn, stopsWith, withAccounts } from './account-fixture.ts';
+import { lenient } from '../../released/lenient.ts';
 
 vi.setConfig({ testTimeout: 60_000 });
 
@@ -19,7 +20,7 @@ const ofAnn = { name: board.name, user: 'ann' };
 async function afterAnn(release: keyof typeof builds) {
   const build = builds[release];
   const { flotilla } = await mount(withAccounts);
-  const backend = await flotilla.open(board);
+  const backend = await flotilla.open({ ...board, machine: lenient(signedNotesBy(defineMachine)) });
   const database = await build.LevelDatabase.open(temporaryFolder());
   onTestFinished(() => database.close());
   const options = { machine: signedNotesBy(build.defineMachine), server: flotilla.address(board.name), database };

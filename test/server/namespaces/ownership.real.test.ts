@@ -13,6 +13,7 @@ import { temporaryFolder } from '../hosting/fixture.ts';
 import { createInPage, mount, type Mounted, polling } from '../mounted.ts';
 import { poolFor } from '../stores/postgres/fixture.ts';
 import { board, hasRole, newBrowser, signIn, withAccounts } from './account-fixture.ts';
+import { lenient } from '../../released/lenient.ts';
 
 const releasedBoard = { name: board.name, machine: signedNotesBy(released.defineMachine) };
 const expiring = { closeAfterMs: 100, forgetAfterMs: 200 };
@@ -97,7 +98,7 @@ test.skipIf(!hasPostgres)(
     onTestFinished(() => cluster.remove());
     const options = { ...withAccounts, store: postgres(poolFor(cluster.url())) };
     let server = await mount(options);
-    const { id, invite } = await server.flotilla.open({ ...board, machine: signedNotesBy(defineMachine) });
+    const { id, invite } = await server.flotilla.open({ ...board, machine: lenient(signedNotesBy(defineMachine)) });
     const ofReader = { database: await newBrowser() };
     (await signIn(server, 'reader:rita', ofReader)).close();
     const database = await released.LevelDatabase.open(temporaryFolder());

@@ -16,6 +16,7 @@ import { type ListCommand, type ListGroup, listOf } from '../random-users/list.t
 import type { PageBundle } from '../random-users/page-bundle.ts';
 import { PageWindow } from '../random-users/page-window.ts';
 import type * as page from './page.ts';
+import { lenient } from '../../released/lenient.ts';
 
 export type Build = 'today' | 'released';
 export type Pages = Readonly<Record<Build, PageBundle<typeof page>>>;
@@ -102,7 +103,7 @@ export class Site {
       process.exit();
     };
     return run(async (library) => {
-      const list = listOf(library.defineMachine);
+      const list = lenient(listOf(library.defineMachine));
       const options = { machine: list, server: this.#server.address, outbox: true };
       const group = await (invite === undefined
         ? library.createGroup(options)

@@ -19,6 +19,7 @@ import type { FaultKind } from './faults.ts';
 import type { OpenClub, PageView } from './page-view.ts';
 import type * as page from './page.ts';
 import type { SavedLinks } from './saved-links.ts';
+import { lenient } from '../../../released/lenient.ts';
 
 export type Library = typeof page;
 
@@ -217,7 +218,7 @@ export class Tab implements PageView {
   #openGroup(library: Library): Promise<ListGroup> {
     const { id, server, settings, journal } = this.#world;
     const address = settings.hasServer ? { server: server.address } : { signaling: server.address };
-    const machine = (this.#machine ??= listOf(library.defineMachine));
+    const machine = (this.#machine ??= lenient(listOf(library.defineMachine)));
     const options = { ...settings.opening, ...address, machine, iceServers: [] };
     if (id === null) return library.createGroup(options);
     const confirmLink = (question: LinkQuestion): boolean => {
