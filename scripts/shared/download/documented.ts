@@ -7,12 +7,12 @@ import type { PageDownload, PageName } from './measure.ts';
 type Figures = Pick<PageDownload, 'requests' | 'kB' | 'rounds'>;
 
 export const documentedPages: Readonly<Record<PageName, Figures>> = {
-  'peer-to-peer': { requests: 6, kB: 278, rounds: 2 },
-  accounts: { requests: 12, kB: 351, rounds: 2 },
+  'peer-to-peer': { requests: 5, kB: 293, rounds: 2 },
+  accounts: { requests: 11, kB: 366, rounds: 2 },
 };
 
 /** `dist/flotilla.js`, after gzip. */
-export const documentedSingleFileKb = 458;
+export const documentedSingleFileKb = 475;
 
 /** All that a first visit to a project from the React template downloads, after gzip. */
-export const documentedTemplateKb = 468;
+export const documentedTemplateKb = 482;
