@@ -8,7 +8,7 @@ import type { Report } from '../report.ts';
 const regions: readonly GroupRegion[] = [
   { timeZone: 'Europe/Berlin', locale: 'fr-CH' },
   { timeZone: 'America/St_Johns', locale: 'de-AT' },
-  { timeZone: 'Australia/Lord_Howe', locale: 'sv-FI' },
+  { timeZone: 'Australia/Lord_Howe', locale: 'sv-SE' },
   { timeZone: 'America/Los_Angeles', locale: 'pt-PT' },
 ];
 
