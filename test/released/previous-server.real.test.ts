@@ -75,3 +75,39 @@ test('the backup folder of 1.0.0-rc.2 restores the same state', async () => {
   await flotilla.recover({ id: made.id });
   await expectShared(flotilla, today);
 });
+
+test('C45 the released server backs up, restores and recovers a strict group, which stays strict', async () => {
+  const machine = today.defineMachine({
+    name: 'powers',
+    initial: [] as readonly number[],
+    // The portable functions look different from the built-in ones.
+    apply: (powers, exponent: number) => ({
+      state: [...powers, Math.pow(10, exponent)],
+      result: !String(Math.pow).includes('native code'),
+    }),
+  });
+  const store = { directory: temporaryFolder() };
+  const path = temporaryFolder();
+  const first = await serve(today, { ...options, store });
+  const backend = await first.open({ name: 'powers', machine });
+  const { id, invite } = backend;
+  await backend.propose(1);
+  await first.close();
+  const write = async (exponent: number): Promise<unknown> => {
+    const page = await closedAfterTest(today.joinGroup({ machine, invite, storage: 'memory', guest: true }));
+    return [await page.propose(exponent), page.state];
+  };
+
+  const second = await serve(released, { ...options, store, backup: { directory: path } });
+  expect(await write(2)).toEqual([true, [10, 100]]);
+  await second.close();
+
+  const third = await serve(released, {
+    ...options,
+    store: { directory: temporaryFolder() },
+    backup: { directory: path },
+  });
+  await third.restore({ path });
+  await third.recover({ id });
+  expect(await write(3)).toEqual([true, [10, 100, 1000]]);
+});
