@@ -97,6 +97,8 @@ class CanonicalValue extends IdentityBase {
   /** Its depth is 0 for a date, and 1 for a flat array. */
   readonly #outline: Outline;
   readonly #size: number;
+  /** See `knownHashOf`. */
+  #hash = 0;
 
   private constructor(value: object, outline: Outline, size: number) {
     super(value);
@@ -123,6 +125,16 @@ class CanonicalValue extends IdentityBase {
   static outlineOf(value: unknown): Outline {
     const mark = CanonicalValue.markOf(value);
     return mark === undefined ? 0 : mark.#outline;
+  }
+
+  static hashOf(value: object): number {
+    const mark = CanonicalValue.markOf(value);
+    return mark === undefined ? 0 : mark.#hash;
+  }
+
+  static setHash(value: object, hash: number): void {
+    const mark = CanonicalValue.markOf(value);
+    if (mark !== undefined) mark.#hash = hash;
   }
 
   /** Returns the estimated size of a canonical value, in the unit of `maxSize`. */
@@ -352,6 +364,15 @@ export function canonicalInitial<Value>(value: Value, origin: 'computed' | 'mixe
 /** Returns the approximate encoded size of a canonical value in bytes, in constant time. */
 export function sizeOf(value: unknown): number {
   return CanonicalValue.sizeOf(value);
+}
+
+/** Returns the hash that `rememberHash` has stored with a canonical value; 0 if there is none. */
+export function knownHashOf(value: object): number {
+  return CanonicalValue.hashOf(value);
+}
+
+export function rememberHash(value: object, hash: number): void {
+  CanonicalValue.setHash(value, hash);
 }
 
 /** Returns whether a value is an object that `canonical` has returned, or a part of one. */

@@ -472,7 +472,7 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   }
 
   digest(): DigestWork {
-    return new StateHasher(this.#state);
+    return new StateHasher(this.#state, Boolean(currentSeal()));
   }
 
   /** Returns an independent instance. States are immutable, so it shares the current state instead of copying it. */

@@ -7,7 +7,7 @@
  */
 import { isTable, Table } from '../../encoding/immutable-sorted-map.ts';
 import { repaired } from '../environment/byte-guard.ts';
-import { isDate } from '../data/plain-data.ts';
+import { isDate, knownHashOf, rememberHash } from '../data/plain-data.ts';
 
 /** An incremental computation of a state's checksum. */
 export interface DigestWork {
@@ -19,6 +19,7 @@ export interface DigestWork {
 
 /** A stack frame of the traversal: an array or object whose items are being hashed. */
 interface ContainerFrame {
+  readonly value: object;
   readonly parts: Readonly<Record<string | number, unknown>>;
   /** The object's keys; null for an array. */
   readonly keys: readonly string[] | null;
@@ -45,14 +46,18 @@ const number = new DataView(new ArrayBuffer(8));
 
 export class StateHasher implements DigestWork {
   readonly #stack: ContainerFrame[] = [];
+  readonly #isCached: boolean;
   #digest: number | null = null;
   steps = 0;
 
   /**
    * Starts the computation.
    * @param state a value returned by `canonical`
+   * @param isCached whether hashes are stored with the state's parts, so that the digest of a later state costs only
+   *   what has changed. That needs a seal, before which the rules may write to a byte array.
    */
-  constructor(state: unknown) {
+  constructor(state: unknown, isCached = false) {
+    this.#isCached = isCached;
     this.#read(state);
   }
 
@@ -67,7 +72,7 @@ export class StateHasher implements DigestWork {
         this.#read(parts[keys?.[next] ?? next]);
       } else {
         this.#stack.pop();
-        this.#add(finalizeHash(opened.hash));
+        this.#addObject(opened.value, finalizeHash(opened.hash));
       }
     }
     return this.#digest;
@@ -96,10 +101,13 @@ export class StateHasher implements DigestWork {
   }
 
   #readObject(value: object): void {
-    if (value instanceof Uint8Array) {
+    const known = this.#isCached ? knownHashOf(value) : 0;
+    if (known !== 0) {
+      this.#add(known);
+    } else if (value instanceof Uint8Array) {
       const bytes = repaired(value);
       this.steps += bytes.byteLength / unitsInStep;
-      this.#add(hashOfBytes(bytes));
+      this.#addObject(value, hashOfBytes(bytes));
     } else if (isDate(value)) {
       this.#add(mixHash(seeds.date, hashOfNumber(value.getTime())));
     } else {
@@ -109,8 +117,13 @@ export class StateHasher implements DigestWork {
       const isArray = Array.isArray(container);
       const keys = isArray ? null : Object.keys(container);
       const hash = isTable(value) ? seeds.table : isArray ? seeds.array : seeds.object;
-      this.#stack.push({ parts, keys, length: isArray ? container.length : (keys?.length ?? 0), next: 0, hash });
+      this.#stack.push({ value, parts, keys, length: isArray ? container.length : (keys?.length ?? 0), next: 0, hash });
     }
+  }
+
+  #addObject(value: object, hash: number): void {
+    if (this.#isCached) rememberHash(value, hash);
+    this.#add(hash);
   }
 
   /** Mixes a value's hash into that of its parent container, or completes the checksum if the value is the root. */
