@@ -18,6 +18,8 @@ export function entryLabel(entry: Entry): string | undefined {
       return `minimum of copies: ${content.copies}`;
     case 'due-switch':
       return 'enable due';
+    case 'receipt':
+      return `receipt for ${content.receipt.index}`;
     case 'due':
       return 'due';
     case 'access-control':

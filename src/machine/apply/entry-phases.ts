@@ -19,6 +19,7 @@ import type { Proof, Validity } from './command-policy.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import { dueContext } from './schedule.ts';
 import type { SequenceCheck } from './sessions.ts';
+import type { Receipt } from '../log/receipt.ts';
 
 /** The effect of applying a log entry, as reported to the entry's proposer. */
 export interface EntryEffect<Result> {
@@ -95,6 +96,7 @@ export class EntryPhases<State, Command, Result> {
     // 4. Advance the time. Entries that belong to no proposer's session end here.
     const time = this.#advanceTime(head);
     if (content.kind === 'due') return running.run(() => this.#applyDue(entry, head, time));
+    if (content.kind === 'receipt' && validity === 'valid') this.#recordReceipt(entry, head, content.receipt, author);
     if (proposed === null) return null;
     if (validity === 'enables' && proposed.kind === 'access-control') {
       if (policy.enableWith(proposed.body, { index: entry.index, time, wallTime })) running.start(versionLimit);
@@ -166,6 +168,12 @@ export class EntryPhases<State, Command, Result> {
     this.#state.time ??= wallTime;
     running.start(versionLimit);
     return null;
+  }
+
+  #recordReceipt({ index }: Entry, { proposer }: DecodedHeader, receipt: Receipt, author: Author | undefined): void {
+    const { policy } = this.#state;
+    const isAllowed = receipt.sender === 'overruling' ? policy.mayUpgrade(author) : policy.mayWrite(author);
+    if (isAllowed && proposer !== null) this.#state.receipt = { ...receipt, position: index, proposer };
   }
 
   #fence(content: Proposed, index: Index): CommandResult<Result> {

@@ -2,6 +2,7 @@
 import type { CommandPolicy } from './command-policy.ts';
 import type { RunningVersion } from './running-version.ts';
 import type { Sessions } from './sessions.ts';
+import type { LoggedReceipt } from '../log/receipt.ts';
 
 export interface ReplicatedState<State, Command, Result> {
   readonly running: RunningVersion<State, Command, Result>;
@@ -13,4 +14,6 @@ export interface ReplicatedState<State, Command, Result> {
   minDurableCopies: number | null;
   /** Whether an entry or a snapshot, which this member may have halted at, has shown access control. */
   hasSeenAccessControl: boolean;
+  /** The last receipt that this member has applied, of a sender who may send it. Snapshots do not have it. */
+  receipt: LoggedReceipt | null;
 }

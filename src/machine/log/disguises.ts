@@ -116,6 +116,12 @@ export function readStrictFence(marked: Uint8Array | undefined): { readonly term
   return { terms: marked.length > strictMark.length ? marked.subarray(strictMark.length) : undefined };
 }
 
+/** Returns the session of a receipt for the state at `index`. 1.0.0-rc.3 takes it for that of a seal. */
+export const receiptSession = (device: string, index: Index): SessionId =>
+  sealSession(`${device}.receipt`, whenHarmless, index);
+
+export const isReceiptSession = (session: string): boolean => session.includes(`.receipt.seal${whenHarmless}@`);
+
 /** Returns whether the library has opened this session for itself, so that it holds no user's work. */
 export const isLibrarySession = (session: string): boolean => session === dueSession || fencedVersion(session) !== null;
 

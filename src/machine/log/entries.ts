@@ -25,6 +25,8 @@ import {
   type SessionId,
   signedMarker,
 } from './log-command.ts';
+import { decodeReceipt, mayBeReceipt, type Receipt, receiptCode } from './receipt.ts';
+import { isReceiptSession } from './disguises.ts';
 
 /** The fields of every kind that is stored as an upgrade. With access control, only an owner may send one. */
 interface StoredAsUpgrade {
@@ -80,6 +82,8 @@ export type EntryContent =
   | Proposed
   /** Applies the command that is due. It has none itself, so it needs no signature or sequence number (C10). */
   | { readonly kind: 'due' }
+  /** Names the state that its sender has (C40). It takes no sequence number, and changes no state. */
+  | { readonly kind: 'receipt'; readonly receipt: Receipt }
   /** Only advances the group time. That is also what a malformed payload does. */
   | { readonly kind: 'time' };
 
@@ -100,7 +104,7 @@ export interface LogContext {
 const due = { kind: 'due' } as const;
 const time = { kind: 'time' } as const;
 
-export const isProposed = (content: EntryContent): content is Proposed => content !== due && content !== time;
+export const isProposed = (content: EntryContent): content is Proposed => 'version' in content;
 
 export const isSetting = (content: EntryContent): content is Setting => 'release' in content;
 
@@ -134,6 +138,10 @@ export function decodeContent(payload: Uint8Array, session = '' as SessionId): E
 /** Returns whether the entry holds an operation of access control. Any machine version can tell that. */
 export const isAccessControlEntry = (entry: Entry): boolean => decodeEntry(entry)?.content.kind === 'access-control';
 
+/** Returns whether an entry may change what the group has, unlike one of Raft's own or a receipt. */
+export const mayChangeState = (entry: Entry): boolean =>
+  entry.kind === 'command' && !(mayBeReceipt(entry.data) && decodeEntry(entry)?.content.kind === 'receipt');
+
 /** Returns whether a user's proposal is an upgrade. */
 export const isUpgrade = (payload: Uint8Array): boolean =>
   !isCommand(payload) && decodeContent(payload).kind === 'upgrade';
@@ -160,6 +168,10 @@ interface Group {
 
 function contentAt(bytes: Uint8Array, start: number, session: SessionId, group?: Group): EntryContent {
   if (bytes[start] === duePayload[0]) return session === dueSession && bytes.length === start + 1 ? due : time;
+  if (bytes[start] === receiptCode) {
+    const receipt = isReceiptSession(session) ? decodeReceipt(bytes, start) : null;
+    return receipt === null ? time : { kind: 'receipt', receipt };
+  }
   let payload: DecodedPayload;
   try {
     payload = decodePayload(bytes, start);

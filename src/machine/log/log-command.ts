@@ -185,7 +185,7 @@ export type DecodedPayload =
 
 /** The size of a payload's header: one byte for the kind and two for the machine version. */
 const headerBytes = 3;
-/** The first byte of each kind of payload. The value 3 is reserved for `signedMarker`, and 5 for `duePayload`. */
+/** The first byte of each kind of payload. The value 3 is `signedMarker`, 5 `duePayload` and 6 `receiptCode`. */
 const codes = { command: 1, upgrade: 2, 'access-control': 4 } as const;
 
 export function isVersion(version: number): boolean {

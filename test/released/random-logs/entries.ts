@@ -11,6 +11,7 @@ import { encodeBounded } from '../../../src/machine/data/plain-data.ts';
 import { hostRegion } from '../../../src/machine/environment/host-region.ts';
 import { encodeTerms } from '../../../src/machine/environment/seal.ts';
 import { encodeLogCommand, encodePayload, type SessionId } from '../../../src/machine/log/log-command.ts';
+import { encodeReceipt } from '../../../src/machine/log/receipt.ts';
 import { type Fingerprint, tagOf, withTag } from '../../../src/machine/releases/fingerprint.ts';
 import type { ReplicatedMachine } from '../../../src/machine/replicated-machine.ts';
 import { commands, releases } from './machines.ts';
@@ -119,6 +120,11 @@ export class EntryDrawer {
       () => ({ session: this.#pick(['.halt', '.halt2']), payload: upgrade(highest), limit: highest }),
       () => ({ session: 'due@zzzzzzzzzz', payload: Uint8Array.of(5), limit: running }),
       () => ({ session: 'due@zzzzzzzzzz', payload: Uint8Array.of(5), limit: running }),
+      () => ({
+        session: '.receipt.seal0',
+        payload: encodeReceipt({ index: this.#index || 1, time: 0, form: running, digest: 1, sender: 'author' }),
+        limit: running,
+      }),
       () => ({ session: 'time@0', payload: new Uint8Array(0), limit: 1 }),
       () => operation('people@0', { kind: 'begin', users, invites: [] }),
       () =>

@@ -7,10 +7,11 @@ import type { GroupId } from '../../../ids.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
 import { readStore, replay } from '../recovery/store-replay.ts';
 import { decodeProposal } from '../../../machine/log/entries.ts';
+import { mayChangeState } from '../../../machine/log/entries.ts';
 
 /** An entry that cannot be decoded counts as a command, and so does one that applies what is due. */
 export function mayBeCommand(entry: Entry): boolean {
-  return entry.kind === 'command' && (decodeProposal(entry)?.content.kind ?? 'command') === 'command';
+  return mayChangeState(entry) && (decodeProposal(entry)?.content.kind ?? 'command') === 'command';
 }
 
 /**
