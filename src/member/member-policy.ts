@@ -16,6 +16,7 @@ import type { PeerReports } from './peer-reports.ts';
 import type { ProposalBatch } from './commands/proposal-queue.ts';
 import type { ConfirmedChanges } from './membership/confirmed-changes.ts';
 import type { MemberFacts } from './membership/member-facts.ts';
+import type { SessionId } from '../machine/log/log-command.ts';
 
 /** The policy of one member. An instance must not be shared, because `commands` holds replicated state. */
 export interface MemberPolicy {
@@ -91,6 +92,8 @@ export interface CommandSigning {
   prepare(send: (batch: ProposalBatch) => boolean): boolean;
   /** Returns the longest prefix of a batch that is ready to be sent, and starts signing the rest. */
   sign(batch: ProposalBatch): readonly Uint8Array[];
+  /** Starts to sign the only payload of a session. Returns false, and never calls `done`, if it needs no signature. */
+  signAlone(session: SessionId, payload: Uint8Array, done: (signed: Uint8Array) => void): boolean;
   /**
    * Decides whether the leader may append these commands now.
    * @returns the milliseconds to add to the group time, or null if the proposer must retry later
@@ -135,6 +138,7 @@ export const unsignedCommands: CommandSigning = {
   author: undefined,
   prepare: () => true,
   sign: ({ payloads }) => payloads,
+  signAlone: () => false,
   admit: () => 0,
   arrived: () => undefined,
   takeVerified: (committed) => committed,
