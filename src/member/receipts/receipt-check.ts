@@ -1,0 +1,243 @@
+/**
+ * Compares each receipt in the log with the state that this member had at the entry which it names (C42). The latest
+ * receipt decides, whether this member leads, votes alone or is the majority:
+ *
+ * - **Running.** The member has matched it. Only such a member sends receipts, so each one continues the last.
+ * - **Stopped.** The member differs. It sends no command, and takes and supplies no snapshot. It runs again when it has
+ *   copied a snapshot, when a later receipt matches, or when the application accepts its state.
+ *
+ * A state is **confirmed** once a receipt has named it or a later one. Before that, a snapshot of it could hide the
+ * receipt that refutes it, so it waits (C43).
+ */
+import type { Clock } from '../../clock.ts';
+import type { Entry, Index } from '../../core/types.ts';
+import { haveSameHost } from '../../ids.ts';
+import type { EntryEffect } from '../../machine/apply/entry-phases.ts';
+import type { LoggedReceipt } from '../../machine/log/receipt.ts';
+import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
+import type { PeerDeps } from '../peer-reports.ts';
+import type { Alarm } from './alarm.ts';
+import { type RecentState, RecentStates } from './recent-states.ts';
+
+/** A receipt that this member's state contradicts. */
+export interface Contradiction {
+  readonly receipt: LoggedReceipt;
+  /** The first entry at which a snapshot has the state that the receipt names. */
+  readonly from: Index;
+  /** Identifies this member's state, if its user loses a result with it; otherwise null. */
+  readonly lostKey: string | null;
+}
+
+export interface ReceiptCheckInit extends Pick<PeerDeps, 'id' | 'raft' | 'peers'> {
+  readonly machine: ReplicatedMachine<unknown, unknown, unknown>;
+  readonly clock: Pick<Clock, 'now'>;
+  readonly alarm: Alarm;
+  /** Returns the session of this member's commands. */
+  readonly session: () => string | null;
+  /** Returns whether the application sees the machine's state, because the member has neither halted nor stopped. */
+  readonly isRunning: () => boolean;
+  /** Returns whether this member's state is the group's, whatever a receipt says, as a backend's is. */
+  readonly isAuthority: () => boolean;
+  readonly contradicted: (contradiction: Contradiction) => void;
+}
+
+/** Calls `done` with whether a state may be stored or supplied. May do so before it returns. */
+export type Confirmation = (done: (isRight: boolean) => void) => void;
+
+/** An entry that has changed the state, and when it was applied, on the monotonic clock. */
+interface Change {
+  readonly index: Index;
+  readonly at: number;
+}
+
+/** A receipt is overdue after this time, which exceeds the time for which a leader holds it. */
+export const overdueMs = 5000;
+
+const noChange: Change = { index: 0, at: Number.NEGATIVE_INFINITY };
+
+export class ReceiptCheck {
+  readonly #init: ReceiptCheckInit;
+  readonly states: RecentStates;
+  /** The last index of the stored log when the member started. */
+  readonly #lastStored: Index;
+  #version: number | null = null;
+  /** The last receipt, until it is compared. A replay hashes only the last of a batch. */
+  #unchecked: { readonly receipt: LoggedReceipt; readonly own: RecentState } | null = null;
+  /** Whether a receipt that overrules has been applied since the last comparison. */
+  #isOverruled = false;
+  /** The last command whose result this browser has reported. */
+  #reported: Index = 0;
+  #waiting: (Change & { readonly done: (isRight: boolean) => void })[] = [];
+  lastChange: Change = noChange;
+  /** The last receipt that has matched; null if none has since the start, or since a snapshot. */
+  matched: LoggedReceipt | null = null;
+  /** Non-null while this member is stopped. */
+  contradiction: Contradiction | null = null;
+  /** The last entry that this member has proposed since it started, and so must send a receipt for. */
+  lastOwn: Index = 0;
+  /** The last command of any tab of this browser; 0 if the snapshot has it. */
+  lastWritten: Index = 0;
+  /** Whether this member's next receipt overrules the last one. */
+  mustOverrule = false;
+  /** Whether the member was not running, and has matched a receipt or accepted its state. The driver resumes it. */
+  mustResume = false;
+
+  constructor(init: ReceiptCheckInit) {
+    this.#init = init;
+    this.states = new RecentStates(init.machine);
+    this.#lastStored = init.raft.lastIndex;
+  }
+
+  /** Development mode edits the rules all the time, and an unsealed command may have read the clock. */
+  get isActive(): boolean {
+    const { seal, definition } = this.#init.machine;
+    return seal !== null && definition.onEdit === undefined;
+  }
+
+  /** The last entry whose state is confirmed. */
+  get confirmed(): Index {
+    return this.matched?.index ?? 0;
+  }
+
+  /** Whether this member leads without any link, so that no receipt can precede its own. */
+  get isAlone(): boolean {
+    const { raft, peers } = this.#init;
+    return raft.role === 'leader' && raft.electsItself && peers.linked.length === 0;
+  }
+
+  get isConfirmed(): boolean {
+    return this.contradiction === null && (this.lastChange.index <= this.confirmed || this.isAlone);
+  }
+
+  /** Whether this browser has reported a result for which the log has no receipt. */
+  get hasUnconfirmedResult(): boolean {
+    return this.#reported > this.confirmed;
+  }
+
+  /** Called after each entry, also while this member is stopped, and before the entry's outcome is reported. */
+  applied({ index, kind }: Entry, effect: EntryEffect<unknown> | null): void {
+    const { machine } = this.#init;
+    const isUpgraded = machine.version !== this.#version;
+    this.#version = machine.version;
+    if (!machine.hasState || !this.isActive) return;
+    if (kind !== 'command') {
+      this.states.extend(index);
+      return;
+    }
+    if (machine.receipt?.position === index) this.#received(machine.receipt);
+    else if (effect !== null && (effect.command !== null || isUpgraded)) this.#changed(index, effect);
+    // An erasure deletes the earlier states too (P41).
+    if (machine.erasedAt === index) this.states.clear();
+    this.states.add(index);
+  }
+
+  #received(receipt: LoggedReceipt): void {
+    const own = this.states.at(receipt.index);
+    // A receipt of another history, or for a state that this code has migrated, says nothing about this one.
+    if (own?.time === receipt.time && own.form === receipt.form) {
+      this.#unchecked = { receipt, own };
+      this.#isOverruled ||= receipt.sender === 'overruling';
+    }
+    this.states.clear();
+  }
+
+  #changed(index: Index, { session, command }: EntryEffect<unknown>): void {
+    const { id, clock, isRunning } = this.#init;
+    const isReplayed = index <= this.#lastStored;
+    const isOwn = session === this.#init.session();
+    const isOfBrowser = isOwn || (command !== null && haveSameHost(command.proposer, id));
+    // No result is reported on top of a state that a receipt has refuted.
+    if (isOfBrowser && !isReplayed) this.check();
+    // A replay need not reach the state that the user was shown, so only the stored digest speaks for that.
+    if (isOwn && !isReplayed) this.lastOwn = index;
+    if (isOfBrowser && isRunning()) this.#reported = index;
+    if (isOfBrowser) this.lastWritten = index;
+    this.lastChange = { index, at: isReplayed && !isOfBrowser ? noChange.at : clock.now() };
+  }
+
+  /** Compares the last receipt, unless that has been done. Called at the end of each batch of entries. */
+  check(): void {
+    const { isRunning, isAuthority, contradicted } = this.#init;
+    const unchecked = this.#unchecked;
+    const isOverruled = this.#isOverruled;
+    this.#unchecked = null;
+    this.#isOverruled = false;
+    const digest = unchecked?.own.digest() ?? null;
+    if (unchecked === null || digest === null) return;
+    const { receipt, own } = unchecked;
+    if (digest === receipt.digest) {
+      // A stand-in may have replayed the log with the same wrong rules as this member (C36).
+      this.mustResume = !isRunning() && (this.contradiction !== null || receipt.sender !== 'stand-in');
+      this.matched = receipt;
+      this.contradiction = null;
+      this.mustOverrule = false;
+    } else if (isAuthority()) {
+      // Two backends that differ would otherwise answer each other for ever.
+      if (receipt.sender !== 'overruling') this.#overrule();
+    } else {
+      const hadState = this.#lastStored > 0 || this.matched !== null;
+      const hasLost =
+        (this.hasUnconfirmedResult && receipt.proposer !== this.#init.id) || (isOverruled && hadState && isRunning());
+      const lostKey = hasLost ? `${own.from}:${digest}` : null;
+      this.mustResume = false;
+      this.contradiction = { receipt, from: own.from, lostKey };
+      contradicted(this.contradiction);
+    }
+  }
+
+  /** Makes this member's state the group's. Every member that differs from it then stops. */
+  accept(): void {
+    this.contradiction = null;
+    this.mustResume = true;
+    this.#overrule();
+  }
+
+  #overrule(): void {
+    const index = this.states.latest?.to ?? 0;
+    this.mustOverrule = true;
+    this.lastOwn = this.lastWritten = index;
+    this.lastChange = { index, at: this.#init.clock.now() };
+  }
+
+  /**
+   * Records that a snapshot has replaced the state, unless the member only resumes with its own.
+   * @param from the last entry of the snapshot that may have a time
+   */
+  restored(from: Index, index: Index): void {
+    if (this.mustResume) return;
+    const { machine } = this.#init;
+    this.#version = machine.version;
+    this.#unchecked = this.matched = this.contradiction = null;
+    this.#isOverruled = this.mustOverrule = false;
+    this.#reported = this.lastOwn = this.lastWritten = 0;
+    this.lastChange = noChange;
+    this.states.clear();
+    for (const { done } of this.#waiting.splice(0)) done(false);
+    if (machine.hasState && this.isActive) this.states.add(from, index);
+  }
+
+  /** Returns the confirmation of the current state. */
+  confirmation(): Confirmation {
+    const change = this.lastChange;
+    return (done) => {
+      this.#waiting.push({ ...change, done });
+      this.answer();
+    };
+  }
+
+  /** Whether a snapshot waits for a receipt. */
+  get isAwaited(): boolean {
+    return this.#waiting.length > 0;
+  }
+
+  /** Ends the confirmations that are decided. Called after each event. */
+  answer(): void {
+    if (!this.isAwaited) return;
+    const isRight = this.contradiction === null;
+    const isDecided = ({ index, at }: Change): boolean =>
+      !isRight || index <= this.confirmed || this.isAlone || this.#init.alarm.hasPassed(at + overdueMs);
+    const decided = this.#waiting.filter(isDecided);
+    this.#waiting = this.#waiting.filter((waiting) => !decided.includes(waiting));
+    for (const { done } of decided) done(isRight);
+  }
+}

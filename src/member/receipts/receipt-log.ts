@@ -1,0 +1,56 @@
+/** Which receipts count, as far as the log shows it. A member without a state can tell that too. */
+import type { Raft } from '../../core/raft.ts';
+import type { Index } from '../../core/types.ts';
+import { decodeEntry, mayChangeState } from '../../machine/log/entries.ts';
+import { type LoggedReceipt, mayBeReceipt } from '../../machine/log/receipt.ts';
+
+type Log = Pick<Raft, 'entryAt' | 'lastIndex'>;
+
+/** A receipt counts only if it names one of this many entries before it, or a landmark. */
+export const maxReceiptLag = 64;
+
+/** The authors of a long burst lag further behind the leader, so they name the multiples of this index. */
+export const landmarkInterval = 1024;
+
+export const isLandmark = (index: Index): boolean => index % landmarkInterval === 0;
+
+export function receiptAt(log: Log, position: Index): LoggedReceipt | null {
+  const entry = log.entryAt(position);
+  const decoded = entry !== undefined && mayBeReceipt(entry.data) ? decodeEntry(entry) : null;
+  if (decoded?.content.kind !== 'receipt' || decoded.head.proposer === null) return null;
+  return { ...decoded.content.receipt, position, proposer: decoded.head.proposer };
+}
+
+/** Returns whether a receipt for the state at `index` would count as the next entry: no other lies between (C40). */
+export function wouldCount(log: Log, index: Index): boolean {
+  const { lastIndex } = log;
+  if (index > lastIndex || (lastIndex - index >= maxReceiptLag && !isLandmark(index))) return false;
+  for (let later = lastIndex; later > index; later--) {
+    if (log.entryAt(later) === undefined || receiptAt(log, later) !== null) return false;
+  }
+  return true;
+}
+
+function isChangeAt(log: Log, index: Index): boolean {
+  const entry = log.entryAt(index);
+  return entry === undefined || mayChangeState(entry);
+}
+
+/** Returns the last entry up to `index` that may have changed the state. A compacted one may have. */
+export function lastChangeThrough(log: Log, index: Index): Index {
+  let last = index;
+  while (!isChangeAt(log, last)) last--;
+  return last;
+}
+
+/** Returns the receipt that names exactly the state at `index`, if the log has one. */
+export function receiptFor(log: Log, index: Index): LoggedReceipt | null {
+  const first = lastChangeThrough(log, index);
+  let last = index;
+  while (!isChangeAt(log, last + 1)) last++;
+  for (let position = Math.min(log.lastIndex, last + maxReceiptLag); position > first; position--) {
+    const receipt = receiptAt(log, position);
+    if (receipt !== null && first <= receipt.index && receipt.index <= last) return receipt;
+  }
+  return null;
+}
