@@ -6,12 +6,13 @@
  * Several tabs can find one difference, and so can several page loads. Its key makes them count as one replacement.
  */
 import { warnOnce } from '../group/ignored-options.ts';
-import { divergenceCauses } from '../member/snapshots/state-comparison.ts';
 import { SerialQueue } from '../queue.ts';
 import type { GroupChange, GroupRecord, Replacement } from '../storage/database.ts';
 import type { AnyReplica, GroupFeature, OpeningGroup } from './feature.ts';
 import { hasOtherUser } from './other-user.ts';
 import type { ReplicaSwitch } from './replica-switch.ts';
+import { divergenceCauses } from '../member/receipts/receipts.ts';
+import { ofOwnResult } from '../member/snapshots/divergent-state.ts';
 
 interface ReplacementContext extends Pick<OpeningGroup, 'machine' | 'platform' | 'record'> {
   readonly replicas: ReplicaSwitch;
@@ -116,7 +117,8 @@ export class Replacements implements GroupFeature {
       if (wasNeverShown) this.#context.platform.clock.defer(proceed);
       else void this.#giveUp(replica, key).then(proceed);
     };
-    const listener = { found: noteStore, kept: () => noteStore(undefined), givenUp };
+    const skipped = (proceed: () => void): void => void this.#keepResults(replica).then(proceed);
+    const listener = { found: noteStore, kept: () => noteStore(undefined), givenUp, skipped };
     snapshots.divergentState.listen(listener, isSecondary ? undefined : record.divergentState);
   }
 
@@ -161,13 +163,19 @@ export class Replacements implements GroupFeature {
     const problem = `this tab's state of the machine ${machine.name} differed from the group's, which replaces it`;
     warnOnce(this.#warned, `${problem}, so earlier results may have changed: ${divergenceCauses}`);
     const protections = features.map(async (feature) => feature.onStateGivenUp?.(replica));
+    const copied = key.startsWith(ofOwnResult) ? this.#keepResults(replica) : null;
     const isKnown = this.#latest('lastDivergence')?.key === key;
     const saved = this.#save({
       ...(!isKnown && { lastDivergence: { key, at: this.#now } }),
       ...(!replica.isSecondary && { divergentState: undefined }),
     });
     this.#notify();
-    await Promise.allSettled([saved, ...protections]);
+    await Promise.allSettled([saved, copied, ...protections]);
+  }
+
+  /** Never rejects. */
+  async #keepResults(replica: AnyReplica): Promise<void> {
+    await Promise.allSettled(this.#context.features.map(async (feature) => feature.onResultsGivenUp?.(replica)));
   }
 
   /** Never rejects, because a failed write must not keep the member from continuing. `refresh` repeats it. */

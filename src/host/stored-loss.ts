@@ -10,6 +10,7 @@ import { RecordDatabase } from '../storage/record-storage.ts';
 import type { Placement } from '../storage/storage.ts';
 import { StoredState } from '../storage/stored-state.ts';
 import { canContinue, type Loss } from './signing-out.ts';
+import { mayChangeState } from '../machine/log/entries.ts';
 
 /** Returns whether an entry is the last command that an outbox has sent. */
 function isLastSent(entry: Entry, { session, next }: Placement): boolean {
@@ -58,7 +59,7 @@ function isOnlyCopy(record: GroupRecord, log: { readonly state: PersistentState 
     if (isLeaderUnknown && remaining.length === sightings.length) return otherDisks.length === 0;
   }
   // A leader has every command that is committed up to its term. No other member needs to have them (W1).
-  const lastCommand = entries.findLast(({ kind }) => kind === 'command') ?? start;
+  const lastCommand = entries.findLast(mayChangeState) ?? start;
   return otherDisks.every(({ kept = -1, electedIn = -1 }) => kept < lastCommand.index && electedIn < lastCommand.term);
 }
 

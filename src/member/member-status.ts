@@ -13,6 +13,7 @@ import type { PeerReports, PeerStatus } from './peer-reports.ts';
 import type { Proposals } from './commands/proposals.ts';
 import type { ReplayCheck } from './snapshots/replay-check.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
+import type { Receipts } from './receipts/receipts.ts';
 
 type ReplicaStatus = Pick<
   RaftStatus,
@@ -94,6 +95,7 @@ export interface StatusSources {
   readonly versions: Pick<CommandVersions, 'problem'>;
   readonly due: Pick<DueStatus, 'error'>;
   readonly replayCheck: Pick<ReplayCheck, 'difference'> | null;
+  readonly receipts: Pick<Receipts, 'difference'>;
   readonly peers: PeerReports;
   readonly peerServices: {
     readonly autopilot: Pick<Autopilot, 'status'>;
@@ -134,7 +136,7 @@ export function statusFields(sources: StatusSources, stopped: RaftError | null):
     download: snapshots.download,
     snapshotError: snapshots.error ?? snapshots.damage.error,
     dueError: sources.due.error ?? undefined,
-    replayDifference: sources.replayCheck?.difference,
+    replayDifference: sources.replayCheck?.difference ?? sources.receipts.difference,
     stopped,
   };
 }

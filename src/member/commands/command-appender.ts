@@ -59,7 +59,7 @@ export interface CommandAppenderInit {
   readonly isLogFull: () => boolean;
 }
 
-interface CheckedBatch extends ProposalBatch {
+export interface CheckedBatch extends ProposalBatch {
   /** The index that the proposer had applied when it sent the batch. */
   readonly checkedAt: Index;
 }

@@ -16,10 +16,15 @@ export interface DivergenceListener {
   kept(): void;
   /** Called before a snapshot replaces the state. Must call `proceed` later, also if nothing could be stored. */
   givenUp(key: string, proceed: () => void): void;
+  /** Like `givenUp`, for a state with results that no receipt has confirmed or contradicted. */
+  skipped(proceed: () => void): void;
 }
 
 /** Starts the key of a refused replay (C36). The stored digest may still be that of the right state. */
 export const ofReplay = 'replay:';
+
+/** Starts the key of a state with results that this browser has reported, and that a receipt contradicts (C42). */
+export const ofOwnResult = 'result:';
 
 type Phase =
   | { readonly kind: 'agreeing' }
@@ -29,6 +34,12 @@ type Phase =
 export class DivergentState {
   #phase: Phase = { kind: 'agreeing' };
   #listener: DivergenceListener | null = null;
+  readonly #isUnconfirmed: () => boolean;
+
+  /** @param isUnconfirmed returns whether the store has a digest that has not reached the log */
+  constructor(isUnconfirmed: () => boolean) {
+    this.#isUnconfirmed = isUnconfirmed;
+  }
 
   /** Identifies the state while it is known to differ, and has not been given up; otherwise null. */
   get key(): string | null {
@@ -59,20 +70,22 @@ export class DivergentState {
     this.#listener?.kept();
   }
 
-  /** Calls `adopt` when another member's snapshot may replace the stored state: at once, unless that state differs. */
+  /** Calls `adopt` when another member's snapshot may replace the stored state: at once, unless that state differs or may. */
   beforeSnapshot(adopt: () => void): void {
     const phase = this.#phase;
-    if (phase.kind === 'agreeing' || this.#listener === null) {
+    if (this.#listener === null || (phase.kind === 'agreeing' && !this.#isUnconfirmed())) {
       adopt();
     } else if (phase.kind === 'giving-up') {
       phase.waiting.push(adopt);
     } else {
       const waiting = [adopt];
       this.#phase = { kind: 'giving-up', waiting };
-      this.#listener.givenUp(phase.key, () => {
+      const proceed = (): void => {
         this.#phase = { kind: 'agreeing' };
         for (const each of waiting) each();
-      });
+      };
+      if (phase.kind === 'differing') this.#listener.givenUp(phase.key, proceed);
+      else this.#listener.skipped(proceed);
     }
   }
 }

@@ -6,6 +6,7 @@ import { QuietUpload, type QuietUploadInit } from './quiet-upload.ts';
 import { LocalImages, type LocalImagesInit } from './state-image.ts';
 import { OwnState, PeerState, type StateDownloadsInit } from './state-sources.ts';
 import { StateSupply } from './state-supply.ts';
+import type { Receipts } from '../receipts/receipts.ts';
 
 export interface NewcomerServicesInit
   extends
@@ -13,6 +14,7 @@ export interface NewcomerServicesInit
     Pick<StateDownloadsInit, 'id' | 'peers' | 'transport' | 'sources'>,
     Pick<NewcomersInit, 'isStoredSound' | 'wake'>,
     Pick<QuietUploadInit, 'applier' | 'snapshots'> {
+  readonly receipts: Receipts;
   readonly settings: MemberOptions;
   readonly electionTicks: number;
   /** Whether the state is in the application's database, which streams it only into stored snapshots. */
@@ -26,6 +28,7 @@ export class NewcomerServices {
   /** Null if this member's newcomers receive the log. */
   readonly newcomers: Newcomers | null;
   readonly #supply: StateSupply;
+  readonly #receipts: Receipts;
   readonly #peerState: PeerState | null;
   readonly #upload: QuietUpload | null;
 
@@ -39,6 +42,7 @@ export class NewcomerServices {
     const peerState = isLogOnly ? new PeerState({ ...init, silenceTicks: electionTicks, timeoutTicks }) : null;
     const source = canSerialize ? new OwnState(local) : peerState;
     this.#peerState = peerState;
+    this.#receipts = init.receipts;
     this.#supply = new StateSupply({ ...init, local: canSerialize ? local : null, timeoutTicks });
     this.newcomers = newcomersSkipLog
       ? new Newcomers({ ...init, source, local, maxBytes: maxImageBytes, timeoutTicks })
@@ -62,7 +66,12 @@ export class NewcomerServices {
 
   receive(message: StateRequest | StateRefused | SnapshotCopy): void {
     if (message.kind === 'StateRequest') this.#supply.receive(message);
+    else if (message.kind === 'SnapshotCopy' && this.#peerState?.isBusy === false) this.#upload?.receiveOffer(message);
     else this.#peerState?.receive(message);
+  }
+
+  leave(): void {
+    this.#supply.leave(this.#receipts.check.lastWritten);
   }
 
   tick(): void {

@@ -17,6 +17,7 @@ import type { PeerDeps } from '../peer-reports.ts';
 import { drawSnapshotId, isForNewcomers } from './snapshot-id.ts';
 import { imageOf, type LocalImages, type StateImage } from './state-image.ts';
 import type { StateSource } from './state-sources.ts';
+import { lastChangeThrough } from '../receipts/receipt-log.ts';
 
 export interface NewcomersInit extends Pick<PeerDeps, 'id' | 'raft' | 'peers'> {
   /** Null if only stored snapshots are available. */
@@ -188,7 +189,8 @@ export class Newcomers implements NewcomerOffers {
     this.#isObtaining = true;
     wake();
     const useStored = (): void => this.#loadStored((prepared) => this.#obtained(waiting, prepared));
-    const isStoredRecent = peers.isAlwaysOn(id) && (this.#stored?.index ?? 0) >= needs;
+    const isStoredRecent =
+      peers.isAlwaysOn(id) && (this.#stored?.index ?? 0) >= lastChangeThrough(this.#init.raft, needs);
     if (source === null || isStoredRecent) {
       useStored();
       return;

@@ -1,20 +1,24 @@
 /**
- * Stores the state on a server after a quiet spell (K26), for the newcomers that arrive while no page is open. Without
- * it, they would receive every command since the server's last compaction.
+ * Stores the state on a server after a quiet spell (K26), and when its author leaves (K27). Without it, a newcomer
+ * who arrives while no page is open would replay every command since the server's last compaction.
  */
 import type { Raft } from '../../core/raft.ts';
 import type { Index } from '../../core/types.ts';
 import type { Applier } from '../applier.ts';
-import { partBytes, type SnapshotOptions } from './snapshot-options.ts';
+import { affordableBytes, partBytes, type SnapshotOptions } from './snapshot-options.ts';
 import type { Snapshots } from './snapshots.ts';
 import type { DownloadedState } from './state-download.ts';
 import type { PeerState } from './state-sources.ts';
+import type { Receipts } from '../receipts/receipts.ts';
+import { receiptFor } from '../receipts/receipt-log.ts';
+import type { SnapshotCopy } from '../../transport/messages.ts';
 
 export interface QuietUploadInit {
   readonly raft: Raft;
-  readonly applier: Pick<Applier<unknown, unknown, unknown>, 'lastCommand'>;
+  readonly applier: Pick<Applier<unknown, unknown, unknown>, 'lastChange'>;
   readonly snapshots: Pick<Snapshots, 'copies' | 'storeWithoutCompacting'>;
   readonly source: PeerState;
+  readonly receipts: Pick<Receipts, 'held'>;
   readonly options: SnapshotOptions;
   /** The size of the largest state that is uploaded. */
   readonly maxBytes: number;
@@ -32,13 +36,16 @@ export class QuietUpload {
   /** The last request. It is not repeated before the next command, because the state may be too large. */
   #request: { readonly index: Index; readonly at: number } = { index: 0, at: Number.NEGATIVE_INFINITY };
 
+  /** The chunks of the state that a leaving page is sending. */
+  #offered: { readonly id: string; readonly chunks: Uint8Array[]; bytes: number } | null = null;
+
   constructor(init: QuietUploadInit) {
     this.#init = init;
   }
 
   tick(): void {
     const { raft, applier, snapshots, source, options, maxBytes, tickMs } = this.#init;
-    const index = applier.lastCommand;
+    const index = applier.lastChange;
     const now = raft.ticks * tickMs;
     if (index !== this.#lastCommand.index) this.#lastCommand = { index, at: now };
     if (index <= Math.max(this.#request.index, raft.snapshot?.index ?? 0)) return;
@@ -46,7 +53,26 @@ export class QuietUpload {
     if (source.isBusy || snapshots.copies.isBusy || source.sources.length === 0) return;
     if (options.isHeldBack?.(raft.appliedIndex) === true) return;
     this.#request = { index, at: now };
-    source.obtain(index, maxBytes, (state) => state && this.#store(state));
+    const affordable = Math.min(maxBytes, affordableBytes(index - (raft.snapshot?.index ?? 0)));
+    source.obtain(index, affordable, (state) => state && this.#store(state));
+  }
+
+  /** Stores the state of a page that leaves, if that page has sent or passed the receipt for exactly that state. */
+  receiveOffer({ from, snapshot, offset, data }: SnapshotCopy): void {
+    const { raft, snapshots, receipts, options, maxBytes } = this.#init;
+    if (snapshot.bytes > Math.min(maxBytes, affordableBytes(0))) return;
+    if (offset === 0) this.#offered = { id: snapshot.id, chunks: [], bytes: 0 };
+    const offered = this.#offered;
+    if (offered?.id !== snapshot.id || offered.bytes !== offset) return;
+    offered.chunks.push(data);
+    offered.bytes += data.byteLength;
+    if (offered.bytes < snapshot.bytes) return;
+    this.#offered = null;
+    if (offered.bytes > snapshot.bytes || options.isHeldBack?.(snapshot.index) === true) return;
+    receipts.held.release();
+    const receipt = receiptFor(raft, snapshot.index);
+    const isConfirmed = receipt !== null && (receipt.proposer === from || receipt.position <= snapshot.index);
+    if (isConfirmed) snapshots.storeWithoutCompacting(from, snapshot, offered.chunks);
   }
 
   #store({ source, snapshot, data }: DownloadedState): void {

@@ -59,6 +59,8 @@ export interface ReplayCheckInit {
   readonly isSecondary?: boolean;
   /** Returns whether the stored state has differed from the group's, so that other rules may be right. */
   readonly wasDivergent?: () => boolean;
+  /** Returns whether receipts check the next replay, because the log has one for each result of this member. */
+  readonly isInLog?: () => boolean;
 }
 
 /** A replay that has reached another state than the stored digest. */
@@ -116,7 +118,11 @@ export class ReplayCheck {
     this.lastStored = persistent.entries.at(-1)?.index ?? 0;
     // Until the first command, nothing depends on `initial`.
     const hasHistory = !this.#isFromInitial || persistent.entries.some(runsRules);
-    this.#expected = hasHistory ? slot.digest : null;
+    // A later receipt overrules the digest, whose state may have lost. A copy is checked against its digest alone.
+    const isLater = (entry: Entry): boolean =>
+      entry.index > (slot.digest?.index ?? 0) && decodeEntry(entry)?.content.kind === 'receipt';
+    const isOverruled = init.isInLog !== undefined && persistent.entries.some(isLater);
+    this.#expected = hasHistory && !isOverruled ? slot.digest : null;
     // The group may start with the `initial` of another release that has this number (C22).
     if (hasHistory || !isReducer(definition) || definition.fingerprint !== undefined) return;
     // This digest is durable with the first command, so it also covers a reload right after that command.
@@ -261,6 +267,7 @@ export class ReplayCheck {
     if (!isStored || (this.#expected?.index ?? 0) < lastCommand) this.#expected = null;
     // In development mode, a snapshot holds commands, so restoring it is a replay too.
     if (this.#isDevelopment) this.applied(lastCommand);
+    else if (lastCommand > 0 && this.#expected?.index === lastCommand) this.#expected = null;
   }
 
   /** Hashes in the background. Must not be called while the member has halted or diverged. */
@@ -300,6 +307,7 @@ export class ReplayCheck {
     const isComparing = this.#expected !== null || this.#undecided !== null;
     if (index === null || isComparing || this.#hashing !== null || this.isSecondary) return;
     this.#unhashed = null;
+    if (this.#init.isInLog?.() === true) return;
     this.#tokens--;
     const subject = { index, time: machine.time ?? 0, form: this.#form, substitute: this.#missing?.substitute ?? 0 };
     const work = this.#startDigest();

@@ -188,7 +188,7 @@ export class SnapshotCopier {
 
   /** Stores a snapshot that a source has sent whole, in place of the current transfer. The source may then leave. */
   supply(source: NodeId, offered: Snapshot, [first, ...supplied]: readonly Uint8Array[]): void {
-    if (first === undefined || this.isHeldBack || !this.#init.sources(0).includes(source)) return;
+    if (first === undefined || this.isHeldBack || !this.#init.sources(Infinity).includes(source)) return;
     const snapshot = this.#isUsable(offered) && this.#withConfiguration(offered);
     if (!snapshot) return;
     this.#transfer = { source, snapshot, offset: 0, isStoring: false, isResponsive: true, idleTicks: 0, supplied };

@@ -11,6 +11,8 @@ import { splitIntoChunks } from '../../machine/snapshot/snapshot-stream.ts';
 import type { Storage } from '../../storage/storage.ts';
 import { drawSnapshotId } from './snapshot-id.ts';
 import { partBytes } from './snapshot-options.ts';
+import type { Receipts } from '../receipts/receipts.ts';
+import type { Confirmation } from '../receipts/receipt-check.ts';
 
 /** A snapshot with its bytes. No store has it, so it evicts no other snapshot and compacts no log. */
 export interface StateImage {
@@ -27,6 +29,7 @@ export interface LocalImagesInit {
   readonly storage: Pick<Storage, 'readSnapshot'>;
   readonly clock: Pick<Clock, 'later'>;
   readonly random: Random;
+  readonly receipts: Pick<Receipts, 'check'>;
   readonly react: (action: () => void) => void;
   /** Returns whether the machine's state may be passed on as the group's. */
   readonly isSound: () => boolean;
@@ -55,8 +58,12 @@ export class LocalImages {
     return raft.role === 'leader' ? raft.lastIndex : raft.commit;
   }
 
-  /** Serializes the current state, unless it is unsound or larger than `maxBytes`. */
-  serialize(maxBytes: number, done: ImageCallback): void {
+  /** Serializes the current state, unless it is unsound or larger than `maxBytes`, or a receipt refutes it (C43). */
+  serialize(
+    maxBytes: number,
+    done: ImageCallback,
+    confirmation: Confirmation = this.#init.receipts.check.confirmation(),
+  ): void {
     const { raft, machine, clock, random, react, isSound } = this.#init;
     const position = raft.snapshotPoint();
     if (position === null || !isSound()) {
@@ -83,7 +90,8 @@ export class LocalImages {
     const advance = (): void => {
       const progress = addSlice();
       if (progress === 'more') clock.later(() => react(advance));
-      else done(progress === 'complete' ? imageOf(position, concatenate(chunks), random) : null);
+      else if (progress === 'failed') done(null);
+      else confirmation((isRight) => done(isRight ? imageOf(position, concatenate(chunks), random) : null));
     };
     advance();
   }

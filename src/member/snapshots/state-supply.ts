@@ -2,11 +2,11 @@
  * Answers the `StateRequest` of a log-only member (K25): waits until the state includes the requested entry, and sends
  * it in chunks without waiting for acknowledgements. Nothing is stored.
  */
-import type { NodeId } from '../../core/types.ts';
+import type { Index, NodeId } from '../../core/types.ts';
 import type { StateRequest } from '../../transport/messages.ts';
 import type { PeerDeps } from '../peer-reports.ts';
-import { partBytes } from './snapshot-options.ts';
-import type { LocalImages, StateImage } from './state-image.ts';
+import { affordableBytes, partBytes } from './snapshot-options.ts';
+import type { ImageCallback, LocalImages, StateImage } from './state-image.ts';
 
 export interface StateSupplyInit extends PeerDeps {
   /** Null if this member supplies no state: it has none, or its newcomers receive the log. */
@@ -27,6 +27,8 @@ interface Supply {
 export class StateSupply {
   readonly #init: StateSupplyInit;
   readonly #supplies = new Map<NodeId, Supply>();
+  /** The index of the last state that was sent whole. */
+  #suppliedIndex: Index = 0;
 
   constructor(init: StateSupplyInit) {
     this.#init = init;
@@ -68,8 +70,20 @@ export class StateSupply {
     }
   }
 
+  /**
+   * Sends a small state to the server of a page that leaves (K27). The server compares it with the receipt in its log.
+   * @param lastWritten the last command of this browser
+   */
+  leave(lastWritten: Index): void {
+    const { raft, peers, local } = this.#init;
+    const to = raft.upstream;
+    if (to === null || !peers.isAlwaysOn(to) || peers.lacksReceipts(to) || lastWritten <= this.#suppliedIndex) return;
+    const send: ImageCallback = (image) => image && this.#send(to, { offset: 0 }, image);
+    local?.serialize(affordableBytes(0), send, (done) => done(true));
+  }
+
   /** Sends chunks until the transport refuses one. */
-  #send(to: NodeId, supply: Supply, { snapshot, data: whole }: StateImage): void {
+  #send(to: NodeId, supply: Pick<Supply, 'offset'>, { snapshot, data: whole }: StateImage): void {
     const { id: from, transport } = this.#init;
     for (; supply.offset < snapshot.bytes; supply.offset += partBytes) {
       const { offset } = supply;
@@ -77,6 +91,7 @@ export class StateSupply {
       if (!transport.send(to, { kind: 'SnapshotCopy', from, to, snapshot, offset, data, isUnstored: true }, 'bulk'))
         return;
     }
+    this.#suppliedIndex = snapshot.index;
     this.#supplies.delete(to);
   }
 

@@ -168,8 +168,9 @@ describe('group.snapshot', () => {
     const secondary = await tabs.outcome(browser.open(1).join(list, group.invite));
     for (let i = 0; i < 3; i++) {
       await tabs.outcome(secondary.propose('x'.repeat(70_000)));
+      const { applied } = secondary.status().member;
       const index = await tabs.outcome(secondary.snapshot({ timeoutMs: 2000 }));
-      expect([index, (await stored(browser.database)).indexes.at(-1)]).toEqual([group.status().member.applied, index]);
+      expect([index, (await stored(browser.database)).indexes.at(-1)]).toEqual([applied, index]);
     }
     // The primary tab does not postpone its own snapshots for the secondary tab.
     for (let i = 0; i < 2; i++) await tabs.outcome(write(group, 1).then(() => group.snapshot({ timeoutMs: 2000 })));

@@ -69,6 +69,7 @@ test('a leader refuses commands as busy if more than 65,536 would be uncommitted
     raft: Object.assign(log, { propose, mayPassOn: () => false }) as unknown as Raft,
     transport: { send: (_, message) => told.push(message) > 0 },
     leaderTime: { elapsed: (ms) => ms },
+    heldReceipt: () => ({ offer: () => undefined, inherit: () => undefined, beforeBatchOf: () => undefined }),
     groupClock: new GroupClock(clock, { time: null }),
     machine: { lastOf: () => 0, isForgotten: (id) => id === '5@1', version: 1 },
     proposals: newProposals<null>({ below: () => 0 }, clock, defaultProposalLimits),

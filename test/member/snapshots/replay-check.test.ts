@@ -26,8 +26,11 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-async function openPage(machine: Machine) {
-  const cluster = await openCluster({ machine, members: 1 });
+/** A threshold turns checkpoints off, so that each reload replays the commands. */
+const replaying = { snapshots: { threshold: 10_000 } };
+
+async function openPage(machine: Machine, options: object = replaying) {
+  const cluster = await openCluster({ machine, members: 1, ...options });
   onTestFinished(() => cluster.close());
   const [page] = cluster.members;
   if (page === undefined) throw new Error('the cluster has no member');
@@ -77,6 +80,21 @@ test('costs a sole voter at most four writes, however many commands it has', asy
   for (let i = 0; i < 20; i++) await write(1);
   await cluster.advance(60_000);
   expect(spies.reduce((sum, { mock }) => sum + mock.calls.length, 0)).toBeLessThanOrEqual(20 + 4);
+});
+
+test('K27 checkpoints cost a sole voter one more write in 10 s, and none while it is idle', async () => {
+  const { cluster, write } = await openPage(v1, {});
+  const spies = [vi.spyOn(SimStorage.prototype, 'write'), vi.spyOn(SimStorage.prototype, 'keep')];
+  for (let i = 0; i < 20; i++) await write(1);
+  await cluster.advance(60_000);
+  expect(spies.reduce((sum, { mock }) => sum + mock.calls.length, 0)).toBeLessThanOrEqual(20 + 4 + 5);
+});
+
+test('takes a snapshot after a reload from one that has the last command', async () => {
+  const { cluster, page, write, reload } = await openPage(v1, {});
+  await write(1);
+  await reload(v1);
+  expect(await cluster.wait(page.group.snapshot())).toBe(page.group.status().member.applied);
 });
 
 test('compares only the commands after a snapshot', async () => {

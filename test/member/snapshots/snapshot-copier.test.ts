@@ -25,7 +25,7 @@ function copyInto(kinds: readonly Entry['kind'][]): readonly Snapshot[] {
     sources: () => [page],
     options: {},
     originCheck: () => undefined,
-    divergentState: new DivergentState(),
+    divergentState: new DivergentState(() => false),
     damage: { coveredIndex: 0, unreadable: null },
     react: (action: () => void) => action(),
   } as unknown as SnapshotCopierInit);

@@ -27,8 +27,7 @@ export type GroupInvite = Pick<DecodedInvite, 'access' | 'key'>;
 /** The longest retry delay after a full disk, which may have free space again soon. */
 const quickRetryMs = 5000;
 
-/** The largest state that is uploaded after a quiet spell (K26), and its largest share of `maxGroupBytes`. */
-const maxUploadBytes = 120_000;
+/** The largest share of `maxGroupBytes` that a page uploads as a checkpoint (K26, K27). */
 const uploadShare = 1 / 8;
 
 /** The largest share of `maxGroupBytes` that compaction retains of the log. */
@@ -140,7 +139,7 @@ export class GroupLoader {
       snapshots,
       serverTime,
       maxImageBytes: Math.min(defaultMemberOptions.maxLogBytes, 2 * maxGroupBytes),
-      maxUploadBytes: Math.min(maxUploadBytes, Math.floor(uploadShare * maxGroupBytes)),
+      maxUploadBytes: Math.floor(uploadShare * maxGroupBytes),
       // This replaces the member's Raft options as a whole, and the core's own defaults are faster.
       raft: { ...defaultMemberOptions.raft, trailingBytes, ...raft },
     };

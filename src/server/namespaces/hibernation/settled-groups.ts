@@ -45,7 +45,8 @@ export function isComparingStates({ groups, deps }: ServerCore): boolean {
 }
 
 function isSettled({ member }: GroupReplica): boolean {
-  const { raft, snapshots } = member.components;
+  const { raft, snapshots, receipts } = member.components;
+  if (receipts.held.isHolding) return false;
   const { configuration, lastIndex } = raft;
   // W6: in a pair, `hasVoteToLeave` means that the store records that the server may lead alone.
   const leadsAgain = isOnlyVoter(configuration, member.id) || (isPair(configuration) && raft.hasVoteToLeave);

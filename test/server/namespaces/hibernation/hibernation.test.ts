@@ -19,6 +19,7 @@ const settled = {
   pendingReads: 0,
   isArriving: false,
   isDeciding: false,
+  isHolding: false,
   requestedReads: 0,
   match: 5,
   connected: true,
@@ -33,7 +34,12 @@ type Facts = typeof settled;
 function serverWith(facts: Facts): NamespaceServer {
   const raft = Object.assign(facts, { progressOf: () => facts });
   const status = () => ({ members: [{ id: 'page', isSelf: false, connected: facts.connected }] });
-  const components = { raft, snapshots: { copies: facts }, peerServices: { stateComparison: facts } };
+  const components = {
+    raft,
+    snapshots: { copies: facts },
+    peerServices: { stateComparison: facts },
+    receipts: { held: facts },
+  };
   const member = { id: 'server', components, status };
   const host = { replicaOf: () => (facts.isRunning ? { member } : null) };
   const connections = { shareDisconnects: () => undefined };
@@ -95,6 +101,7 @@ test.each<[string, Partial<Facts>]>([
   ['a read is pending', { pendingReads: 1 }],
   ['a snapshot is arriving', { isArriving: true }],
   ['states are being compared', { isDeciding: true }],
+  ['the leader holds a receipt', { isHolding: true }],
   ['a connected member lags', { match: 4 }],
   ['a member is not running', { isRunning: false }],
   ['a request holds it', { isHeld: true }],
