@@ -1,0 +1,153 @@
+/** Members whose rules give different results, and the receipts that decide between them. */
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { defineMachine } from '../../src/index.ts';
+import { receiptAt } from '../../src/member/receipts/receipt-log.ts';
+import { openCluster, type VirtualCluster } from '../../toolkit/testing/index.ts';
+import { collectWarnings } from '../warnings.ts';
+
+/** Each engine adds its own letter to a command that ends in `?`. */
+const marks = (engine: string, more: object = {}) =>
+  defineMachine({
+    name: 'marks',
+    initial: [] as string[],
+    apply: (state, mark: string) => ({ state: [...state, mark.replace('?', engine)], result: null }),
+    ...more,
+  });
+
+async function meet(engines: string, more: object = {}) {
+  collectWarnings();
+  const cluster = await openCluster({ machine: marks('x', more), members: engines.length });
+  onTestFinished(() => cluster.close());
+  const pages = cluster.members;
+  await pages[0]?.propose('first');
+  for (const [i, page] of pages.entries())
+    if (engines[i] !== 'x') await page.reload({ machine: marks(engines[i] ?? '', more) });
+  await cluster.advance(20_000);
+  const [ann = expect.fail(), ben = ann, cem = ann] = pages;
+  return { cluster, ann, ben, cem, views: () => pages.filter(({ isOpen }) => isOpen).map(viewOf) };
+}
+
+type Page = VirtualCluster<string[], string, null>['members'][number];
+
+const viewOf = ({ group }: Page): string => group.status().member.halted?.code ?? group.state.slice(1).join();
+const partsOf = ({ group }: Page) => group.control.replica().member.components;
+
+function receiptsOf(page: Page): string[] {
+  const { raft } = partsOf(page);
+  return Array.from({ length: raft.lastIndex }, (_, i) => receiptAt(raft, i + 1)?.sender ?? []).flat();
+}
+
+describe('C42 a member that computes another result than its author', () => {
+  test.each([
+    ['without roles', {}],
+    ['with roles', { may: 'editor' }],
+  ])('takes her state, although it leads and is the majority, %s', async (_, more) => {
+    const { cluster, ann, ben, cem, views } = await meet('xyy', more);
+    await cluster.wait(ann.group.members.transferLeadership(ben.group.memberId));
+    await ann.propose('a?');
+    await cluster.advance(10_000);
+    expect(views()).toEqual(['ax', 'ax', 'ax']);
+    await cem.propose('c?');
+    await cluster.advance(10_000);
+    expect(views()).toEqual(['ax,cy', 'ax,cy', 'ax,cy']);
+    expect(await cluster.wait(ben.group.listCopies())).toEqual([]);
+  });
+
+  test('C41 builds nothing on its own result, although the leader still holds her receipt', async () => {
+    const { cluster, ann, ben, views } = await meet('xyx');
+    await ann.propose('a?');
+    await cluster.advance(200);
+    const outcome = ben.propose('b').then(
+      () => viewOf(ben),
+      () => 'not saved',
+    );
+    await cluster.advance(10_000);
+    expect(await outcome).not.toContain('ay');
+    expect(views()).toEqual(['ax,b', 'ax,b', 'ax,b']);
+  });
+
+  test('C41 learns of it from the next leader, if the author has led and crashed', async () => {
+    const { cluster, ann, views } = await meet('xyy');
+    await cluster.wait(ann.group.members.transferLeadership(ann.group.memberId));
+    await ann.propose('a?');
+    await cluster.advance(200);
+    await ann.crash();
+    await cluster.advance(60_000);
+    expect(views()).toEqual(['DIVERGED', 'DIVERGED']);
+    await ann.reopen();
+    await cluster.advance(30_000);
+    expect(views()).toEqual(['ax', 'ax', 'ax']);
+  });
+
+  test('C43 stores no snapshot of that result', async () => {
+    const { cluster, ann, ben } = await meet('xyx');
+    await ann.propose('a?');
+    await cluster.advance(200);
+    const { snapshot } = partsOf(ben).raft;
+    void ben.group.snapshot().catch(() => undefined);
+    await cluster.advance(300);
+    expect(partsOf(ben).raft.snapshot).toBe(snapshot);
+  });
+});
+
+describe('C44 if nobody who is online has the saved state', () => {
+  test('a member that accepts its own overrules the author, who keeps a copy', async () => {
+    const { cluster, ann, ben, views } = await meet('xyy');
+    await ann.propose('a?');
+    await cluster.advance(200);
+    await ann.close();
+    await cluster.advance(60_000);
+    expect(views()).toEqual(['DIVERGED', 'DIVERGED']);
+    await cluster.wait(ben.group.acceptReplay());
+    await cluster.advance(10_000);
+    expect(views()).toEqual(['ay', 'ay']);
+    await ann.reopen();
+    await cluster.advance(30_000);
+    expect(views()).toEqual(['ay', 'ay', 'ay']);
+    expect(await cluster.wait(ann.group.listCopies())).toHaveLength(1);
+  });
+
+  test('an editor may not accept', async () => {
+    const { cluster, ann, ben } = await meet('xyy', { may: 'editor' });
+    await ann.propose('a?');
+    await cluster.advance(200);
+    await ann.close();
+    await cluster.advance(60_000);
+    await expect(cluster.wait(ben.group.acceptReplay())).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
+  });
+});
+
+describe('C40 receipts', () => {
+  test('are not logged by a member that is alone', async () => {
+    const { cluster, ann } = await meet('x');
+    await ann.propose('a');
+    await cluster.advance(60_000);
+    expect(receiptsOf(ann)).toEqual([]);
+  });
+
+  test('cost one entry for the commands of a second, and none afterwards', async () => {
+    const { cluster, ann, ben } = await meet('xxx');
+    const before = receiptsOf(ben).length;
+    for (let i = 0; i < 5; i++) await ann.propose(`a${i}`);
+    await cluster.advance(60_000);
+    expect(receiptsOf(ben).slice(before)).toEqual(['author']);
+  });
+
+  test('come from a stand-in after a scheduled command', async () => {
+    const due = (state: string[]) => (state.at(-1) === 'timer' ? { at: 0, command: 'due?' } : null);
+    const { cluster, ann, views } = await meet('xyx', { due });
+    await ann.propose('timer');
+    await cluster.advance(60_000);
+    expect(receiptsOf(ann).at(-1)).toMatch(/stand-in|author/);
+    expect(new Set(views())).toSatisfy((all: Set<string>) => all.size === 1 && !all.has('DIVERGED'));
+  });
+});
+
+test('K27 an author keeps her state after her engine has changed', async () => {
+  const { cluster, ann } = await meet('x');
+  await ann.propose('a?');
+  await cluster.advance(2000);
+  await ann.reload({ machine: marks('y') });
+  await cluster.advance(2000);
+  expect(viewOf(ann)).toBe('ax');
+});
