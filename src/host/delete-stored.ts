@@ -52,6 +52,11 @@ export function copiesAmong(records: readonly Partial<GroupRecord>[], { group, r
   return [...new Set([...named, ...(retainedLogs ?? []).map((log) => log.group)])];
 }
 
+/** Returns the copies of a group that are only a precaution. See `CopyCause`. */
+export function unconfirmedCopiesAmong(records: readonly GroupRecord[], group: GroupId): GroupRecord[] {
+  return records.filter(({ origin, replaced }) => origin?.group === group && replaced?.cause === 'unconfirmed');
+}
+
 /** Deletes the outboxes of a browser's tabs, including those that a tab has locked. */
 export async function deleteTabOutboxes(database: PlaceOwner['database'], group: GroupId): Promise<void> {
   for (const number of (await database.outboxes?.(group)) ?? []) await database.removeGroup(outboxStore(group, number));
@@ -121,6 +126,11 @@ async function deleteWithCopies(
     ...pageSteps(owner.pagePlaces, kind, group),
     async copies() {
       for (const copy of copiesAmong(await database.groups(), record)) {
+        if (!skipped.has(copy)) await deleteWithCopies(owner, kind, copy, undefined, skipped);
+      }
+    },
+    async unconfirmedCopies() {
+      for (const { group: copy } of unconfirmedCopiesAmong(await database.groups(), group)) {
         if (!skipped.has(copy)) await deleteWithCopies(owner, kind, copy, undefined, skipped);
       }
     },

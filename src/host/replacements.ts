@@ -12,7 +12,7 @@ import type { AnyReplica, GroupFeature, OpeningGroup } from './feature.ts';
 import { hasOtherUser } from './other-user.ts';
 import type { ReplicaSwitch } from './replica-switch.ts';
 import { divergenceCauses } from '../member/receipts/receipts.ts';
-import { ofOwnResult } from '../member/snapshots/divergent-state.ts';
+import { indexOfOwnResult } from '../member/snapshots/divergent-state.ts';
 
 interface ReplacementContext extends Pick<OpeningGroup, 'machine' | 'platform' | 'record'> {
   readonly replicas: ReplicaSwitch;
@@ -25,6 +25,8 @@ type ReplacementKind = (typeof kinds)[number];
 
 type Fields = Pick<GroupChange, ReplacementKind | 'divergentState'>;
 
+type FeatureCall = (feature: GroupFeature) => Promise<void> | undefined;
+
 const idOf = ({ key, at }: Replacement): string => `${key}@${at}`;
 
 export class Replacements implements GroupFeature {
@@ -33,6 +35,7 @@ export class Replacements implements GroupFeature {
   readonly #context: ReplacementContext;
   readonly #queue = new SerialQueue();
   readonly #listeners = new Set<() => void>();
+  readonly #copyListeners = new Set<() => void>();
   readonly #warned = new Set<string>();
   readonly #dismissed: Set<string>;
   /** When each replica was created, until its replay has differed. */
@@ -80,6 +83,11 @@ export class Replacements implements GroupFeature {
     this.#listeners.add(listener);
   }
 
+  /** Calls a listener when this tab may have stored a copy of a state. */
+  onCopied(listener: () => void): void {
+    this.#copyListeners.add(listener);
+  }
+
   /**
    * Reads what other tabs have stored, and repeats a write that has failed.
    * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, CLOSED
@@ -117,7 +125,8 @@ export class Replacements implements GroupFeature {
       if (wasNeverShown) this.#context.platform.clock.defer(proceed);
       else void this.#giveUp(replica, key).then(proceed);
     };
-    const skipped = (proceed: () => void): void => void this.#keepResults(replica).then(proceed);
+    const skipped = (proceed: () => void): void =>
+      void this.#copy((feature) => feature.onResultsSkipped?.(replica)).then(proceed);
     const listener = { found: noteStore, kept: () => noteStore(undefined), givenUp, skipped };
     snapshots.divergentState.listen(listener, isSecondary ? undefined : record.divergentState);
   }
@@ -142,6 +151,7 @@ export class Replacements implements GroupFeature {
   replayAccepted(replica: AnyReplica, key: string): Promise<void> {
     const lastReplayDifference = { key, at: this.#createdAt.get(replica) ?? this.#now };
     this.#dismissed.add(idOf(lastReplayDifference));
+    this.#copied();
     return this.#save({ lastReplayDifference });
   }
 
@@ -159,23 +169,34 @@ export class Replacements implements GroupFeature {
 
   /** Resolves when the record and the features have stored what they can. */
   async #giveUp(replica: AnyReplica, key: string): Promise<void> {
-    const { features, machine } = this.#context;
+    const { machine } = this.#context;
     const problem = `this tab's state of the machine ${machine.name} differed from the group's, which replaces it`;
     warnOnce(this.#warned, `${problem}, so earlier results may have changed: ${divergenceCauses}`);
-    const protections = features.map(async (feature) => feature.onStateGivenUp?.(replica));
-    const copied = key.startsWith(ofOwnResult) ? this.#keepResults(replica) : null;
+    const protections = this.#tell((feature) => feature.onStateGivenUp?.(replica));
+    const index = indexOfOwnResult(key);
+    // The copy comes first, so that every tab which learns of the replacement finds it.
+    if (index !== null) await this.#copy((feature) => feature.onResultsLost?.(replica, index));
     const isKnown = this.#latest('lastDivergence')?.key === key;
     const saved = this.#save({
       ...(!isKnown && { lastDivergence: { key, at: this.#now } }),
       ...(!replica.isSecondary && { divergentState: undefined }),
     });
     this.#notify();
-    await Promise.allSettled([saved, copied, ...protections]);
+    await Promise.all([saved, protections]);
   }
 
-  /** Never rejects. */
-  async #keepResults(replica: AnyReplica): Promise<void> {
-    await Promise.allSettled(this.#context.features.map(async (feature) => feature.onResultsGivenUp?.(replica)));
+  async #copy(call: FeatureCall): Promise<void> {
+    await this.#tell(call);
+    this.#copied();
+  }
+
+  #copied(): void {
+    for (const listener of this.#copyListeners) listener();
+  }
+
+  /** Calls a hook of every feature, and waits for all of them. Never rejects. */
+  async #tell(call: FeatureCall): Promise<void> {
+    await Promise.allSettled(this.#context.features.map(async (feature) => call(feature)));
   }
 
   /** Never rejects, because a failed write must not keep the member from continuing. `refresh` repeats it. */

@@ -27,9 +27,16 @@ export interface ListedGroup extends StoredGroup {
  * Returns the stored group with this `id`, or without an id, the only stored group that uses this machine.
  * @throws RaftError NO_SUCH_GROUP if there is none, INVALID_ARGUMENT if there are several
  */
-export async function storedGroup(host: Host, { name }: { readonly name: string }, id?: GroupId): Promise<GroupRecord> {
+export async function storedGroup(
+  host: Pick<Host, 'groups'>,
+  { name }: { readonly name: string },
+  id?: GroupId,
+): Promise<GroupRecord> {
   const records = await host.groups();
-  const found = records.filter((record) => (id === undefined ? record.machine === name : record.group === id));
+  // The application has not asked for a copy of a replaced state, so that must not make its call ambiguous.
+  const usesMachine = ({ machine, replaced }: GroupRecord): boolean =>
+    machine === name && replaced?.cause === undefined;
+  const found = records.filter((record) => (id === undefined ? usesMachine(record) : record.group === id));
   const [record, another] = found;
   if (record === undefined) {
     throw new RaftError('NO_SUCH_GROUP', 'no such group is stored here: call createGroup or joinGroup first');
@@ -56,7 +63,7 @@ export async function listStored(
   const all = await host.groups();
   const isCopy = ({ origin }: GroupRecord): boolean =>
     origin !== undefined && all.some(({ group }) => group === origin.group);
-  const records = all.filter((record) => copies || !isCopy(record));
+  const records = all.filter((record) => record.replaced?.cause !== 'unconfirmed' && (copies || !isCopy(record)));
   async function countWaiting(record: GroupRecord): Promise<number> {
     const pending = await host.waiting(record);
     const kept = countKept ? await countKeptChanges(host.internals().groups.platform.database, record.group) : 0;

@@ -84,6 +84,7 @@ function hasNeededVote(record: GroupRecord, state: PersistentState): boolean {
 export async function storedLoss(database: Database, record: GroupRecord): Promise<Loss | null> {
   const { group, origin, retainedLogs = [] } = record;
   if (await hasUnsent(database, record)) return { code: 'UNSENT_COMMANDS', group };
+  if (record.replaced?.cause === 'unconfirmed') return null;
   // A retained log may have commands that a recovery has dropped.
   const isRetained = origin !== undefined || retainedLogs.length > 0;
   const log = await database.wholeLog?.(storeOf(record));

@@ -8,8 +8,10 @@
 export const places = [
   /** Drafts, answers to reminders, the items of the 0.8.0 starter, and kept changes that are only in memory. */
   'drafts',
-  /** The logs that recoveries have set aside, each of which is a group with all these places. */
+  /** The logs that recoveries and replaced states have left, each of which is a group with all these places. */
   'copies',
+  /** Those of the copies that no user knows of (see `CopyCause`), which therefore never outlast their group. */
+  'unconfirmedCopies',
   /** The queued commands of a browser's tabs. */
   'tabOutboxes',
   /** The failed commands that wait for their user's decision. */
@@ -58,6 +60,7 @@ export const deletions = {
   signOut: {
     drafts: 'delete',
     copies: 'delete',
+    unconfirmedCopies: 'delete',
     tabOutboxes: 'delete',
     keptChanges: 'delete',
     history: 'delete',
@@ -74,6 +77,7 @@ export const deletions = {
   accountChange: {
     drafts: 'delete',
     copies: 'delete',
+    unconfirmedCopies: 'delete',
     tabOutboxes: 'delete',
     keptChanges: 'delete',
     history: 'delete',
@@ -90,6 +94,7 @@ export const deletions = {
   forget: {
     drafts: 'delete',
     copies: 'keep',
+    unconfirmedCopies: 'delete',
     tabOutboxes: 'delete',
     keptChanges: 'delete',
     history: 'delete',
@@ -106,6 +111,7 @@ export const deletions = {
   forgetUnused: {
     drafts: 'delete',
     copies: 'keep',
+    unconfirmedCopies: 'delete',
     tabOutboxes: 'delete',
     keptChanges: 'delete',
     history: 'delete',
@@ -122,6 +128,7 @@ export const deletions = {
   discardCopy: {
     drafts: 'delete',
     copies: 'keep',
+    unconfirmedCopies: 'delete',
     tabOutboxes: 'delete',
     keptChanges: 'delete',
     history: 'delete',
@@ -138,6 +145,7 @@ export const deletions = {
   failedJoin: {
     drafts: 'keep',
     copies: 'keep',
+    unconfirmedCopies: 'delete',
     tabOutboxes: 'delete',
     keptChanges: 'delete',
     history: 'delete',
@@ -154,6 +162,7 @@ export const deletions = {
   readmission: {
     drafts: 'keep',
     copies: 'keep',
+    unconfirmedCopies: 'keep',
     tabOutboxes: 'caller',
     keptChanges: 'caller',
     history: 'keep',
@@ -170,6 +179,7 @@ export const deletions = {
   storeReplacement: {
     drafts: 'keep',
     copies: 'keep',
+    unconfirmedCopies: 'keep',
     tabOutboxes: 'keep',
     keptChanges: 'keep',
     history: 'keep',
@@ -186,6 +196,7 @@ export const deletions = {
   erasure: {
     drafts: 'caller',
     copies: 'caller',
+    unconfirmedCopies: 'keep',
     tabOutboxes: 'keep',
     keptChanges: 'caller',
     history: 'caller',
@@ -202,6 +213,7 @@ export const deletions = {
   serverErasure: {
     drafts: 'keep',
     copies: 'caller',
+    unconfirmedCopies: 'keep',
     tabOutboxes: 'keep',
     keptChanges: 'keep',
     history: 'keep',
@@ -218,6 +230,7 @@ export const deletions = {
   serverDeletion: {
     drafts: 'keep',
     copies: 'caller',
+    unconfirmedCopies: 'delete',
     tabOutboxes: 'keep',
     keptChanges: 'delete',
     history: 'delete',
@@ -234,6 +247,7 @@ export const deletions = {
   serverExpiry: {
     drafts: 'keep',
     copies: 'keep',
+    unconfirmedCopies: 'delete',
     tabOutboxes: 'keep',
     keptChanges: 'delete',
     history: 'delete',

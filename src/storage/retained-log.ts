@@ -20,6 +20,20 @@ export interface LostEntries {
   readonly isComplete: boolean;
 }
 
+const copyCauses = ['contradicted', 'accepted', 'unconfirmed'] as const;
+
+/**
+ * Why a copy was made, if the group has all of its commands:
+ *
+ * - `contradicted`: a receipt has refuted a state with results that this browser had reported.
+ * - `accepted`: the application has called `acceptReplay`.
+ * - `unconfirmed`: a snapshot has replaced a state that no receipt had confirmed. That state was probably right, so
+ *   nobody is told about the copy, and it holds up no deletion.
+ */
+export type CopyCause = (typeof copyCauses)[number];
+
+export const isCopyCause = (text: string): text is CopyCause => copyCauses.some((cause) => cause === text);
+
 /** What a retained log inherits from the member that it was taken from. */
 export interface ReplacedMember {
   /** The member's user. Earlier releases would open a copy that has `GroupRecord.account` for anybody. */
@@ -28,6 +42,8 @@ export interface ReplacedMember {
   readonly digest?: StoredDigest;
   /** Whether `digest` was computed only when the copy was made, possibly after a replay. */
   readonly isLateDigest?: boolean;
+  /** Absent if a recovery has made the copy. */
+  readonly cause?: CopyCause;
 }
 
 /** Whether commands are those of this browser's user. */

@@ -96,6 +96,7 @@ const full: Required<Omit<GroupRecord, 'keepsFailures'>> = {
     account: 'auth0|zoë' as PersonId,
     digest: { index: 30, time: 31, form: 1, substitute: 0, digest: 32 },
     isLateDigest: true,
+    cause: 'contradicted',
   },
   decided: ['own', 'others'],
   isIncomplete: true,

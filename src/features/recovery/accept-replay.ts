@@ -35,7 +35,7 @@ export async function acceptReplay(context: FeatureContext, tabs: PrimaryElectio
   const isRefused = (): boolean => (replayCheck?.refusal ?? receipts.check.contradiction) !== null;
   await replicas.change(async () => {
     if (!isRefused()) return;
-    const copy = (await findCopy(context, replica)) ?? (await keepCopy(context, replica));
+    const copy = (await findCopy(context, replica)) ?? (await keepCopy(context, replica, 'accepted'));
     await context.replacements.replayAccepted(replica, copy);
   });
   replicas.checkOpen();
@@ -65,7 +65,8 @@ async function findCopy({ platform, record }: FeatureContext, replica: AnyReplic
   if (digest === null) return undefined;
   const isSameCopy = ({ origin, replaced }: GroupRecord): boolean =>
     origin?.group === record.group &&
-    replaced?.digest?.index === digest.index &&
+    replaced?.cause === 'accepted' &&
+    replaced.digest?.index === digest.index &&
     replaced.digest.digest === digest.digest;
   return (await platform.database.groups()).find(isSameCopy)?.group;
 }

@@ -21,7 +21,7 @@ import type { CommittedState } from '../../storage/cross-tab-database.ts';
 import { type Database, type GroupChange, type GroupRecord, storeOf } from '../../storage/database.ts';
 import { newGroupId, newMemberId, type SnapshotReader, storeNewMember, writeMember } from '../../storage/new-member.ts';
 import { withAllCommitted } from '../../storage/restore-backup.ts';
-import type { LostEntries } from '../../storage/retained-log.ts';
+import type { CopyCause, LostEntries } from '../../storage/retained-log.ts';
 import { loadFrom, resultOf, type Storage, type StoredDigest } from '../../storage/storage.ts';
 
 /** The state in a backup file or store. Its log may extend beyond its commit index. */
@@ -164,6 +164,7 @@ interface CopyContent extends Pick<CommittedState, 'state' | 'read'> {
   readonly digest: StoredDigest | null | undefined;
   /** See `ReplacedMember.isLateDigest`. */
   readonly isLateDigest: boolean;
+  readonly cause?: CopyCause;
 }
 
 /**
@@ -175,7 +176,7 @@ export async function storeCopy(
   database: Database,
   record: GroupRecord,
   random: RandomBytes,
-  { state, read, lost, digest, isLateDigest }: CopyContent,
+  { state, read, lost, digest, isLateDigest, cause }: CopyContent,
 ): Promise<GroupId> {
   const group = newGroupId(random);
   const member = newMemberId(database.host, random);
@@ -188,7 +189,11 @@ export async function storeCopy(
     machine,
     signaling: null,
     origin: { group: record.group, serverKey: serverKeyOf(record.signaling) },
-    replaced: { ...(account !== undefined && { account }), ...(digest && { digest, isLateDigest }) },
+    replaced: {
+      ...(account !== undefined && { account }),
+      ...(digest && { digest, isLateDigest }),
+      ...(cause && { cause }),
+    },
     ...(lost && { lost }),
     ...(name !== undefined && { name }),
     ...(record.keys && { generation: copiedFrom(record.group, generationOfLog(record)) }),

@@ -8,6 +8,7 @@
  *
  * A restart may come before either end. The host then passes the key of the state to the next instance.
  */
+import type { Index } from '../../core/types.ts';
 
 export interface DivergenceListener {
   /** Called when the state is found to differ. Equal states at one place in the log have equal keys. */
@@ -25,6 +26,10 @@ export const ofReplay = 'replay:';
 
 /** Starts the key of a state with results that this browser has reported, and that a receipt contradicts (C42). */
 export const ofOwnResult = 'result:';
+
+/** Returns the entry at which the state of such a key differs; null for any other key. */
+export const indexOfOwnResult = (key: string): Index | null =>
+  key.startsWith(ofOwnResult) ? Number.parseInt(key.slice(ofOwnResult.length), 10) : null;
 
 type Phase =
   | { readonly kind: 'agreeing' }
@@ -70,7 +75,7 @@ export class DivergentState {
     this.#listener?.kept();
   }
 
-  /** Calls `adopt` when another member's snapshot may replace the stored state: at once, unless that state differs or may. */
+  /** Calls `adopt` when a snapshot may replace the stored state: at once, unless that state may differ. */
   beforeSnapshot(adopt: () => void): void {
     const phase = this.#phase;
     if (this.#listener === null || (phase.kind === 'agreeing' && !this.#isUnconfirmed())) {

@@ -12,7 +12,7 @@ import type { GroupRecord, Replacement, Sighting } from '../database.ts';
 import { erasureMarkFields, readErasureMark } from '../erasure-mark.ts';
 import { groupTimesFields, readGroupTimes } from '../group-times.ts';
 import { digestFields, encodeRecord, readDigest } from '../record-format.ts';
-import { isAuthorship, readRetainedLog, type ReplacedMember, retainedLogFields } from '../retained-log.ts';
+import { isAuthorship, isCopyCause, readRetainedLog, type ReplacedMember, retainedLogFields } from '../retained-log.ts';
 import { knownSideFields, readKnownSide } from '../../identity/known-side.ts';
 import { pendingYieldFields, readPendingYield } from '../../identity/pending-yield.ts';
 import { readRival, readRivalMarks, rivalFields, rivalMarkFields } from '../../identity/rival.ts';
@@ -210,15 +210,16 @@ const replacementFields = (replacement: Replacement | undefined): unknown[] | nu
 
 const readReplacement = (fields: FieldReader): Replacement => ({ key: fields.text(isText), at: fields.integer() });
 
-function replacedFields({ account, digest, isLateDigest = false }: ReplacedMember): unknown[] {
-  return [account ?? null, digest === undefined ? null : digestFields(digest), isLateDigest];
+function replacedFields({ account, digest, isLateDigest = false, cause }: ReplacedMember): unknown[] {
+  return [account ?? null, digest === undefined ? null : digestFields(digest), isLateDigest, ...(cause ? [cause] : [])];
 }
 
 function readReplaced(fields: FieldReader): ReplacedMember {
   const account = fields.textOrNull(isText) as PersonId | null;
   const digest = fields.takeNull() ? null : fields.record(readDigest);
   const isLateDigest = fields.boolean();
-  return { ...(account !== null && { account }), ...(digest && { digest, isLateDigest }) };
+  const cause = fields.remaining === 0 ? null : fields.text(isCopyCause);
+  return { ...(account !== null && { account }), ...(digest && { digest, isLateDigest }), ...(cause && { cause }) };
 }
 
 function readSighting(fields: FieldReader): [string, Sighting] {

@@ -53,6 +53,9 @@ export function isApartFrom(generation: Generation, group: GroupId, copy: GroupR
 export function reaches(database: Database, group: GroupId, copy: GroupRecord, cutoff: Stamp): Promise<boolean> {
   const recoveries = generationOf(copy, group).length;
   if (recoveries !== cutoff.recoveries) return Promise.resolve(recoveries > cutoff.recoveries);
+  // A stopped member stores the entry of an erasure, but discards the earlier ones only when it runs again.
+  if (copy.replaced?.cause !== undefined)
+    return checkLog(database, copy, ({ state }) => state.start.index >= cutoff.index);
   return checkLog(database, copy, ({ state }) => (state.entries.at(-1) ?? state.start).index >= cutoff.index);
 }
 

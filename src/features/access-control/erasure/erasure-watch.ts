@@ -56,6 +56,8 @@ export class ErasureWatch implements GroupFeature {
   start(): void {
     this.onGroupChanged();
     this.onSwitch();
+    // A replaced state leaves a copy too, possibly after the erasure was noticed.
+    this.#context.replacements.onCopied(() => this.onSwitch());
   }
 
   /** A switch can follow the replacement of a stale store, which leaves a copy. */
