@@ -126,7 +126,7 @@ function englishTexts(noun: string): AllTexts {
     exportFileName: `${noun} backup`,
     copyReplay: [
       `Copy to a new ${noun}`,
-      `The new ${noun} has your data as this version of the app reads it, so some of it may be missing or different. It has a new link to share.`,
+      `The new ${noun} has your data as this page reads it, so some of it may be missing or different. It has a new link to share.`,
       `This ${noun} stays as it is.`,
       'Copy',
     ],
@@ -141,6 +141,26 @@ function englishTexts(noun: string): AllTexts {
       'If you continue, some of your saved changes may be missing or different, also for the others. Check them afterwards.',
       'This browser keeps a copy of what it had saved.',
       'Continue, and keep a copy',
+    ],
+    awaitsSavedState: `This browser gets another result than the saved ${noun}, and is waiting for it: ask somebody who has that ${noun} to open it`,
+    overrule: [
+      'Continue anyway',
+      `If somebody who has the saved ${noun} can open it once more, wait for that: nothing is lost then. A newer browser, or a fix by the people who run this site, may help too.`,
+      `If you continue, everybody gets the ${noun} as this browser computes it. Changes that were shown as saved may be missing or different, also for the others.`,
+      'This browser keeps a copy of what it has stored.',
+      'Continue, and keep a copy',
+    ],
+    lostState: `This browser has kept an earlier copy of this ${noun}, from before it was replaced. It may have results that the shared ${noun} lacks.`,
+    exportCopy: [
+      'Download the earlier copy',
+      `The file has this browser's earlier copy of the ${noun}. The people who run this site can restore it.`,
+      'Anybody who has the file can read it, so keep it safe.',
+      'Download',
+    ],
+    copyEarlier: [
+      `Open as a new ${noun}`,
+      `The new ${noun} has the content of the earlier copy, and a new link to share. This ${noun} stays as it is.`,
+      'Open',
     ],
     askOwner: `if this lasts, ask an owner of this ${noun} for help`,
     size: (percent) =>

@@ -4,7 +4,7 @@ import type { GroupCopy } from '../group/split.ts';
 import type { CopyAuthor } from '../host/copy-reading.ts';
 import type { GroupId, PersonId } from '../ids.ts';
 import { bodyAt } from '../machine/log/log-command.ts';
-import type { Authorship } from '../storage/retained-log.ts';
+import type { Authorship, CopyCause } from '../storage/retained-log.ts';
 import type { CopyContent, SyncContext } from './context.ts';
 import type { Fidelity } from './replay-copy.ts';
 import type { LostChange } from './types.ts';
@@ -38,6 +38,7 @@ export interface Comparison {
 export class LostCopy {
   readonly id: GroupId;
   readonly content: CopyContent | null;
+  readonly cause: CopyCause | undefined;
   /** `adding`: the ticked changes are being sent. `added`: the offer is decided once they are on disk. */
   readonly phases: Map<Offer, 'adding' | 'added'> = new Map();
   /** As last read from the copy's record. */
@@ -48,7 +49,8 @@ export class LostCopy {
   #user: PersonId | undefined;
   #cached: { readonly inputs: readonly unknown[]; readonly comparison: Comparison | null } | undefined;
 
-  constructor(context: SyncContext, listed: GroupCopy<unknown>, content: CopyContent | null) {
+  constructor(context: SyncContext, listed: GroupCopy<unknown>, content: CopyContent | null, cause?: CopyCause) {
+    this.cause = cause;
     this.id = listed.id;
     this.content = content;
     this.#context = context;

@@ -1,13 +1,14 @@
 /** Words the notices about a copy. `LostWork` decides which to show, and supplies their actions. */
 import type { SyncContext } from './context.ts';
-import type { Comparison, Offer, OfferedChange } from './lost-copy.ts';
+import type { Comparison, LostCopy, Offer, OfferedChange } from './lost-copy.ts';
 import type { AllTexts } from './texts.ts';
 import type { NoticeChoice } from './types.ts';
 
 /** Returns the text for a copy that offers nothing. It says "nothing to add" only if the copy was read as before. */
-export function emptyText(texts: AllTexts, comparison: Comparison | null): string {
+export function emptyText(texts: AllTexts, { comparison, cause }: LostCopy): string {
   if (comparison === null) return texts.lostUnreadable;
   if (comparison.fidelity === 'differs') return texts.lostDiffers;
+  if (cause !== undefined) return texts.lostState;
   if (comparison.fidelity !== 'same') return texts.lostUnchecked;
   return comparison.isWhole ? texts.lostNothing : texts.lostInPart;
 }

@@ -1,6 +1,7 @@
 /** Gives a tracker what the public `Group` lacks, from the host that has opened the group. */
 import { failureSourceOf } from '../host/failure-source.ts';
 import { contextOf, type FeatureContext } from '../host/feature-context.ts';
+import type { GroupId } from '../ids.ts';
 import { exportCustom } from '../storage/custom-inspection.ts';
 import { keptTableOf } from '../storage/kept-table-of.ts';
 import { rootOf } from '../transport/signaling/access-token.ts';
@@ -28,9 +29,9 @@ async function markTracked({ platform: { database }, record }: FeatureContext): 
   await database.updateGroup(record.group, { keepsFailures: true });
 }
 
-async function exportStore({ platform: { database }, record }: FeatureContext): Promise<Blob> {
+async function exportStore({ platform: { database } }: FeatureContext, id: GroupId): Promise<Blob> {
   const pieces: BlobPart[] = [];
-  for await (const piece of exportCustom(database, record.group)) pieces.push(piece as Uint8Array<ArrayBuffer>);
+  for await (const piece of exportCustom(database, id)) pieces.push(piece as Uint8Array<ArrayBuffer>);
   return new Blob(pieces, { type: 'application/octet-stream' });
 }
 
@@ -57,15 +58,20 @@ export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHo
     isOwnSite: () => isOwnSite(local, environment.siteHost),
     isPrimary: () => local.replicas.isPrimary(),
     mayRecover: () => mayRecover(local),
+    receiptStop() {
+      const { member } = replica();
+      return member.isStoppedByReceipt ? { mayOverrule: member.components.receipts.mayOverrule } : null;
+    },
     appliedIndex: () => replica().member.appliedIndex,
     preview: (command) => startPreview(group, 'in-force').apply(command),
     startPreview: (rules) => startPreview(group, rules ?? 'in-force'),
     isStale: () => replica().isCopy,
     awaitsComparison: () => awaitsComparison(local),
+    causeOf: async (id) => (await database.group(id))?.replaced?.cause,
     readCopy: (id) => readCopy(local, id),
     decidedOffers: (id) => decidedOffers(local, id),
     saveDecidedOffers: (id, decided) => database.updateGroup(id, { decided }),
-    exportStore: () => exportStore(local),
+    exportStore: (id) => exportStore(local, id),
     forgetCopy: (id) => forgetCopy(local, id),
   };
 }

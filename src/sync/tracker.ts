@@ -188,11 +188,24 @@ class Tracker implements StatusSource {
   /** An outdated page still accepts changes, so it shows that they wait. */
   #blockedBy(error: RaftError): SyncStatus {
     const status = this.#updates.blockedBy(error);
+    const stop = this.#context.host.receiptStop();
+    if (stop !== null) return this.#withWait(status, stop.mayOverrule);
     const { halted, replayDifference } = this.#context.group.status().member;
     if (error === halted && replayDifference?.isRefused === true) return this.#withWaysOutOfReplay(status);
     if (error.code !== 'UPGRADE_REQUIRED') return status;
     const waiting = this.#changes.notices().filter(({ kind, list }) => (list?.kind ?? kind) === 'waiting');
     return { ...status, notices: [...status.notices, ...waiting] };
+  }
+
+  /** A reload would compute the same state, so it is offered only if the site has other code. Changes stay pending. */
+  #withWait(status: SyncStatus, mayOverrule: boolean): SyncStatus {
+    const context = this.#context;
+    const { texts, group } = context;
+    const problems = [texts.awaitsSavedState, ...(mayOverrule || group.me === null ? [] : [texts.askOwner])];
+    const text = texts.status(problems, this.#unsaved(), this.#changes.counts().refused);
+    const line: SyncNotice = { id: 'status', kind: 'status', text, actions: waysOutOfReplay(context) };
+    const others = status.notices.filter(({ id }) => id !== 'status');
+    return { ...status, notices: [line, ...this.#updates.notices(), ...others] };
   }
 
   /** The reload stays the first step, because the site may have the right rules by now. */

@@ -3,8 +3,9 @@ import { mismatchSentences } from '../group/cause-sentences.ts';
 import { peopleOf } from '../group/personal-links.ts';
 import { separateSideSentences } from '../group/split.ts';
 import type { GroupStatus } from '../group/status.ts';
-import { hostOf } from '../ids.ts';
+import { type GroupId, hostOf } from '../ids.ts';
 import type { SomeGroup, SyncContext, Updates } from './context.ts';
+import type { LostCopy } from './lost-copy.ts';
 import type { SyncQuestion } from './texts.ts';
 import type { NoticeAction, SyncNotice } from './types.ts';
 
@@ -102,25 +103,38 @@ async function dismiss(context: SyncContext): Promise<void> {
   if (host.replacements.hasUndismissed) await host.replacements.dismiss();
 }
 
-/** Returns the steps that a user can take while the page's rules do not reproduce the stored state (C36). */
+/** Returns the steps that a user can take while this page does not reproduce the saved state (C36, C42). */
 export function waysOutOfReplay(context: SyncContext): NoticeAction[] {
   const { group, host, texts, environment } = context;
-  const { outlets } = environment;
-  const actions: NoticeAction[] = [];
-  if (outlets !== undefined) {
-    const download = async (): Promise<void> =>
-      outlets.download(`${texts.exportFileName}.flotilla`, await host.exportStore());
-    actions.push(context.action(texts.exportData, download));
-  }
-  const startNew = outlets?.newGroup(group.id);
+  const actions = downloadOf(context, group.id, texts.exportData);
+  const startNew = environment.outlets?.newGroup(group.id);
   if (context.options.copy) actions.push(context.action(texts.copyReplay, () => copyState(context)));
   else if (startNew) actions.push(context.action(texts.startNew, startNew));
-  const accept = async (): Promise<void> => {
-    await group.acceptReplay();
-    // Each tracker lists the copies again, and so does this one when it sees the group running.
-    environment.broadcast(group.id);
+  const stop = host.receiptStop();
+  if (stop?.mayOverrule === false) return actions;
+  const question = stop === null ? texts.acceptReplay : texts.overrule;
+  return [...actions, context.action(question, () => group.acceptReplay(), 'danger')];
+}
+
+/** Returns the steps that get at the copy of a replaced state. It has no command that the group lacks. */
+export function waysToCopy(context: SyncContext, { id, cause, content }: LostCopy): NoticeAction[] {
+  if (cause === undefined) return [];
+  const actions = downloadOf(context, id, context.texts.exportCopy);
+  const hasShownState = cause === 'contradicted' && content !== null && content.fidelity !== 'differs';
+  if (!hasShownState || !context.options.copy) return actions;
+  const copy = async (): Promise<void> => {
+    await context.options.copy?.(content.state);
   };
-  return [...actions, context.action(texts.acceptReplay, accept, 'danger')];
+  return [...actions, context.action(context.texts.copyEarlier, copy)];
+}
+
+function downloadOf(context: SyncContext, id: GroupId, question: SyncQuestion): NoticeAction[] {
+  const { host, texts, environment } = context;
+  const { outlets } = environment;
+  if (outlets === undefined) return [];
+  const download = async (): Promise<void> =>
+    outlets.download(`${texts.exportFileName}.flotilla`, await host.exportStore(id));
+  return [context.action(question, download)];
 }
 
 async function copyState(context: SyncContext): Promise<void> {
