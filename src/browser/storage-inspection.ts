@@ -16,7 +16,7 @@ import { requestPersistence, type Persistence } from '../storage/browser-quota.t
 import { indexedDbError } from '../storage/indexeddb/indexeddb-connection.ts';
 import { IndexedDbDatabase } from '../storage/indexeddb/indexeddb.ts';
 import { inspectDatabase, inspectStore, type StoreReport } from '../storage/inspection.ts';
-import { waitForCommitIndex } from './stored-commit.ts';
+import { waitForCommitIndex, waitForDiscard } from './stored-commit.ts';
 import { exportGroup } from '../storage/write-backup.ts';
 import { compressBackup, type CompressionOption } from '../storage/compressed-backup.ts';
 import { BackupFile } from '../storage/read-backup.ts';
@@ -123,6 +123,7 @@ async function exportAll(
   const opened = await IndexedDbDatabase.open(database, { mustExist: true });
   try {
     await waitForCommitIndex(opened, group, applied);
+    await waitForDiscard(opened, group);
     return await blobOf(exportGroup(opened, group), signal).catch((error: unknown) => {
       if (!(error instanceof RaftError) || error.code !== 'STORAGE_FAILED') throw error;
       // A member in another tab sees no pin. Read each snapshot in one transaction, which takes more memory.

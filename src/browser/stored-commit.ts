@@ -34,6 +34,17 @@ export async function waitForCommitIndex(database: RecordDatabase, group: GroupI
   }
 }
 
+/** Waits until a newcomer has discarded the commands from before its arrival (K28), or for at most 3 seconds. */
+export async function waitForDiscard(database: RecordDatabase, group: GroupId): Promise<void> {
+  const { replayedThrough, store } = (await database.group(group)) ?? {};
+  if (replayedThrough === undefined || store !== undefined) return;
+  for (const pauseMs of pausesMs) {
+    const state = await readState(database, group);
+    if (state === null || state.start.index >= replayedThrough) return;
+    await pause(systemClock, pauseMs);
+  }
+}
+
 /** Reads a group's stored Raft state. Returns null for a missing, empty or corrupt store, which the export handles. */
 async function readState(database: RecordDatabase, group: GroupId): Promise<PersistentState | null> {
   try {

@@ -5,6 +5,7 @@
 import { isMember } from '../core/configuration.ts';
 import type { Index } from '../core/types.ts';
 import type { Member } from '../member/member.ts';
+import type { Arrival } from '../member/snapshots/replayed-log.ts';
 import type { Database, GroupRecord } from '../storage/database.ts';
 import { relaxedWrite } from '../storage/storage.ts';
 
@@ -12,6 +13,19 @@ type Progress =
   | { readonly kind: 'downloading' | 'reading' | 'complete' }
   /** The member has applied its admission, at or before `index`. Its commit index is not durable yet. */
   | { readonly kind: 'admitted'; readonly index: Index };
+
+/** Returns what a replica must know to withhold and discard the commands from before its browser's arrival (K28). */
+export function arrivalOf(record: GroupRecord, isSecondary: boolean, database: Database): Arrival | undefined {
+  const { group, store, isIncomplete, replayedThrough } = record;
+  // A member that has replaced its store is returning, and a later merge may need its log.
+  if (store !== undefined) return undefined;
+  if (replayedThrough !== undefined) return { kind: 'arrived', replayedThrough, discards: !isSecondary };
+  if (isSecondary || isIncomplete !== true) return undefined;
+  // This write precedes the one that clears `isIncomplete`, so a crash before it only repeats the arrival.
+  const save = (index: Index): void =>
+    void database.updateGroup(group, { replayedThrough: index }, relaxedWrite).catch(() => undefined);
+  return { kind: 'arriving', save };
+}
 
 export class FirstDownload {
   readonly #member: Member<unknown, never, unknown>;
@@ -51,6 +65,7 @@ export class FirstDownload {
 
   #complete(): void {
     this.#progress = { kind: 'complete' };
+    this.#member.components.replayedLog.arrived();
     // If this write fails or is lost, the next replica of this store repeats it.
     this.#database.updateGroup(this.#record.group, { isIncomplete: false }, relaxedWrite).catch(() => undefined);
   }

@@ -119,7 +119,9 @@ export async function loadMember(
       ...(isIncomplete && current.isIncomplete !== true && { isIncomplete }),
     };
     if (isOurs() && Object.keys(change).length > 0) await database.updateGroup(record.group, change);
-    const replica = { record: { ...record, isIncomplete }, isSecondary: false, storage, persistent, openings };
+    const { replayedThrough } = current;
+    const loaded = { ...record, isIncomplete, ...(replayedThrough !== undefined && { replayedThrough }) };
+    const replica = { record: loaded, isSecondary: false, storage, persistent, openings };
     return (machine as OpensStore).openStore?.(replica) ?? replica;
   }
   throw new RaftError('STORAGE_CORRUPT', 'the store of this member is missing: call forgetGroup, then rejoin');

@@ -150,6 +150,8 @@ export interface GroupRecord {
    * @internal
    */
   readonly isIncomplete?: boolean;
+  /** The last command from before its arrival that the member has run as a newcomer (K28). @internal */
+  readonly replayedThrough?: number;
   /** Whether the store's latest owner writes with `relaxed` durability. */
   readonly isRelaxed?: boolean;
   /** When this host last saw each of the other members. */

@@ -1,16 +1,19 @@
 /**
- * Discards a member's log, snapshots and command history up to the group's last erasure (P41). The work follows from
- * the replicated state, so it resumes after a restart, and a member that was offline does it when it catches up.
+ * Discards a member's log, snapshots and command history up to the group's last erasure (P41), or up to a newcomer's
+ * arrival (K28). The work follows from stored data, so it resumes after a restart, and a member that was offline does
+ * it when it catches up.
  */
 import type { Raft } from '../../core/raft.ts';
 import type { Index } from '../../core/types.ts';
 import type { Storage } from '../../storage/storage.ts';
+import type { ReplayedLog } from './replayed-log.ts';
 import type { SnapshotCopier } from './snapshot-copier.ts';
 
 export interface HistoryErasureInit {
   readonly raft: Raft;
   readonly storage: Storage;
   readonly machine: { readonly erasedAt: Index };
+  readonly replayedLog: Pick<ReplayedLog, 'discardThrough'>;
   readonly copies: SnapshotCopier;
   readonly take: () => void;
   /** Drops the commands up to an index from the history that `commands()` reads. */
@@ -29,15 +32,19 @@ export class HistoryErasure {
     this.#init = init;
   }
 
-  /** Whether this member still has data from before the last erasure that it has applied. */
+  get #erasedAt(): Index {
+    return Math.max(this.#init.machine.erasedAt, this.#init.replayedLog.discardThrough);
+  }
+
+  /** Whether this member still has data that it should discard. */
   get isPending(): boolean {
-    return this.#completed !== this.#init.machine.erasedAt;
+    return this.#completed !== this.#erasedAt;
   }
 
   advance(): void {
     if (!this.isPending) return;
-    const { raft, storage, machine, copies, forgetCommands } = this.#init;
-    const { erasedAt } = machine;
+    const { raft, storage, copies, forgetCommands } = this.#init;
+    const erasedAt = this.#erasedAt;
     const { snapshot } = raft;
     copies.requireAfter(erasedAt - 1);
     if (storage.retention !== undefined) storage.retention.notBefore = erasedAt;

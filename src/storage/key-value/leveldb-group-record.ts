@@ -74,6 +74,7 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   fields.push(keys?.isLeaving === true ? true : null);
   fields.push(record.sides?.length ? record.sides.map(knownSideFields) : null);
   fields.push(record.yielding === undefined ? null : pendingYieldFields(record.yielding));
+  fields.push(record.replayedThrough ?? null);
   while (fields.at(-1) === null) fields.pop();
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
@@ -151,6 +152,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
   const isLeaving = !isAbsent() && fields.boolean();
   const sides = isAbsent() ? undefined : fields.list((list) => list.record(readKnownSide));
   const yielding = isAbsent() ? undefined : fields.record(readPendingYield);
+  const replayedThrough = isAbsent() ? undefined : fields.integer();
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const kept = keptIndexes[place];
@@ -202,6 +204,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(unreceivedLinks && { unreceivedLinks }),
     ...(sides && { sides }),
     ...(yielding && { yielding }),
+    ...(replayedThrough !== undefined && { replayedThrough }),
   };
 }
 
