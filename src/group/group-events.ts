@@ -27,8 +27,8 @@ export interface GroupEvents<State, Command, Result> {
    * This tab has halted: it no longer applies commands, so `state` stops updating. The code is UPGRADE_REQUIRED,
    * MACHINE_EXHAUSTED or DIVERGED. Show `userMessage`, which asks for a reload if that helps. It does not help if the
    * machine lacks a needed `previous` or `may`. Also available as `status().member.halted`. Two cases are temporary:
-   * MIGRATION_FAILED ends when `migrate` succeeds again, and a DIVERGED that stored data caused ends when the group's
-   * state has been loaded.
+   * MIGRATION_FAILED ends when `migrate` succeeds again, and DIVERGED usually ends when the saved state has been loaded
+   * from another member.
    */
   halted: RaftError;
   /** This member has stopped; the error gives the reason. No further events follow. */

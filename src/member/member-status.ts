@@ -74,11 +74,11 @@ export interface MemberStatus extends ReplicaStatus {
    */
   readonly dueError?: RaftError;
   /**
-   * Present if the replay of the stored log reached another state at `index` than this member had before it restarted.
-   * The index is 0 for the initial state. `message` names the likely causes, for developers.
+   * Present if this member's state at `index` differs from the one that an author's receipt names, or from the one that
+   * it had before it restarted. The index is 0 for the initial state. `message` names the likely causes.
    *
-   * `isRefused` means that the commands were sealed, so the member has halted with DIVERGED, and keeps its data. The
-   * right rules, another member's state or `group.acceptReplay()` end that. Otherwise the member keeps running.
+   * `isRefused` means that the commands were sealed, so the member has halted with DIVERGED, and keeps its data.
+   * Another member's state, the right rules or `group.acceptReplay()` end that. Otherwise the member keeps running.
    */
   readonly replayDifference?: { readonly index: Index; readonly message: string; readonly isRefused: boolean };
   /** The error that stopped this member; null while it is running. */
