@@ -318,8 +318,6 @@ describe('C19 a replay that differs', () => {
 });
 
 describe('C36 a refused replay', () => {
-  const refused = 'reads your saved list differently';
-
   /** Bo's browser is alone in its group, and has two tabs with other rules than it has saved with. */
   async function haltedTabs() {
     const club = await Club.start();
@@ -335,11 +333,11 @@ describe('C36 a refused replay', () => {
     const views = { first: club.track(tabs.first), second: club.track(tabs.second) };
     await club.tabs.pass(60_000);
     for (const view of Object.values(views)) {
-      expect([view.state, view.buttons]).toEqual(['blocked', ['Reload', 'Continue anyway']]);
-      expect(view.text).toContain(refused);
+      expect([view.state, view.buttons]).toEqual(['blocked', ['Continue anyway']]);
+      expect(view.text).toContain('and is waiting for it');
     }
     expect(await views[chooser].press('Continue anyway')).toBeUndefined();
-    for (const view of Object.values(views)) await view.shows('earlier copy of this list now reads differently');
+    for (const view of Object.values(views)) await view.shows('earlier copy of this list');
     await club.tabs.outcome(tabs.second.propose('monday'));
     await club.tabs.outcome(tabs.first.barrier());
     expect([tabs.first.state, tabs.second.state]).toEqual(Array(2).fill(['tuesday', 'monday']));
