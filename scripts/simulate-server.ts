@@ -26,6 +26,7 @@ A plan is a range of seeds, which decides the features of the runs:
   node-hibernation  hibernation as in Node
   mixed             a mix of all features and faults
   people            phones, visitors and sign-outs, with only a signaling server
+  receipts          members whose rules differ, with tabs, readers, upgrades, recoveries and a backend
   adoption          a signaling server that starts to host an existing group
   releases          deployments of edits, forks and rollbacks of a machine with fingerprints
   personal-links    lost browsers and personal links, beside recoveries and released members`;

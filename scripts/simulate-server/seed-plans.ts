@@ -9,6 +9,7 @@ import {
   firstNodeHibernationSeed,
   firstPeopleSeed,
   firstPersonalLinkSeed,
+  firstReceiptSeed,
   firstReleaseSeed,
 } from '../../test/server-simulation/plan.ts';
 import { maxSeed } from '../shared/command-line.ts';
@@ -22,6 +23,7 @@ export type PlanName =
   | 'node-hibernation'
   | 'mixed'
   | 'people'
+  | 'receipts'
   | 'adoption'
   | 'releases'
   | 'personal-links';
@@ -35,7 +37,8 @@ const ranges: Readonly<Record<PlanName, { readonly first: number; readonly end: 
   hibernation: { first: firstHibernationSeed, end: firstNodeHibernationSeed },
   'node-hibernation': { first: firstNodeHibernationSeed, end: firstMixedSeed },
   mixed: { first: firstMixedSeed, end: firstPeopleSeed },
-  people: { first: firstPeopleSeed, end: firstAdoptionSeed },
+  people: { first: firstPeopleSeed, end: firstReceiptSeed },
+  receipts: { first: firstReceiptSeed, end: firstAdoptionSeed },
   adoption: { first: firstAdoptionSeed, end: firstReleaseSeed },
   releases: { first: firstReleaseSeed, end: firstPersonalLinkSeed },
   'personal-links': { first: firstPersonalLinkSeed, end: maxSeed + 1 },

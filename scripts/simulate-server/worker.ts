@@ -15,8 +15,9 @@ import { networkScenarios } from '../../test/server-simulation/scenarios/network
 import { outboxScenarios } from '../../test/server-simulation/scenarios/outbox-scenarios.ts';
 import { overloadScenarios } from '../../test/server-simulation/scenarios/overload-scenarios.ts';
 import { presenceScenarios } from '../../test/server-simulation/scenarios/presence-scenarios.ts';
+import { circleScenarios } from '../../test/server-simulation/receipts/scenarios.ts';
 import type { RunResult } from '../../test/server-simulation/report.ts';
-import { runSeed, runYear } from '../../test/server-simulation/run.ts';
+import { runCircle, runSeed, runYear } from '../../test/server-simulation/run.ts';
 import { scenarios } from '../../test/server-simulation/scenarios/scenarios.ts';
 import { secondCopyScenarios } from '../../test/server-simulation/scenarios/second-copy-scenarios.ts';
 import { splitScenarios } from '../../test/server-simulation/scenarios/split-scenarios.ts';
@@ -49,7 +50,9 @@ const allScenarios = {
 
 function perform(job: Job): Promise<RunResult> {
   if (typeof job === 'number') return runSeed(job);
-  return 'weeks' in job ? runYear(job) : runSeed(job.seed, allScenarios[job.scenario]);
+  if ('weeks' in job) return runYear(job);
+  const script = circleScenarios[job.scenario];
+  return script === undefined ? runSeed(job.seed, allScenarios[job.scenario]) : runCircle(job.seed, script);
 }
 
 parentPort?.on('message', (job: Job) => {

@@ -12,8 +12,10 @@ import {
   firstNodeHibernationSeed,
   firstPeopleSeed,
   firstPersonalLinkSeed,
+  firstReceiptSeed,
   firstReleaseSeed,
 } from './plan.ts';
+import { circleSteps } from './receipts/steps.ts';
 import { situations } from './releases/old-tabs.ts';
 import { releaseSteps } from './releases/steps.ts';
 import type { RunResult } from './report.ts';
@@ -149,6 +151,22 @@ const inEveryPeopleBatch = [
   'write after a reunion',
 ];
 
+const inEveryReceiptBatch = [
+  ...circleSteps.map(({ name }) => name),
+  ...['leader', 'follower', 'reader', 'secondary tab'].flatMap((kind) => [`stopped ${kind}`, `resumed ${kind}`]),
+  'write in a secondary tab',
+  'due command',
+  'upgrade',
+  'group opened in onOpen',
+  'group recovered in a browser',
+  'protected result',
+  'result lost: race',
+  'result lost: backend',
+  'result lost: rolled back',
+  'copy of a lost result',
+  'notice of a lost result',
+];
+
 const inEveryAdoptionBatch = [
   ...withEarlyCommits,
   'hosted after a brief visit',
@@ -219,7 +237,7 @@ export function describeExemptions(results: readonly RunResult[]): string {
 
 /** Says how many groups of the plan `people` could not write at their reunion, which is no violation. */
 export function describeWaitingGroups(results: readonly RunResult[]): string | null {
-  const groups = results.filter(({ seed }) => seed >= firstPeopleSeed && seed < firstAdoptionSeed);
+  const groups = results.filter(({ seed }) => seed >= firstPeopleSeed && seed < firstReceiptSeed);
   if (groups.length === 0) return null;
   const waiting = groups.filter(({ counts }) => 'group needs a voter that is gone' in counts);
   const summary = `${waiting.length} of ${groups.length} groups end waiting for an absent voter`;
@@ -240,7 +258,8 @@ export function coverageGaps(results: readonly RunResult[]): readonly string[] {
     ...(count(firstHibernationSeed, firstNodeHibernationSeed) >= 14 ? inEveryHibernationBatch : []),
     ...(count(firstNodeHibernationSeed, firstMixedSeed) >= 14 ? inEveryNodeHibernationBatch : []),
     ...(count(firstMixedSeed, firstPeopleSeed) >= seedsForBackendCoverage ? inEveryMixedBatch : []),
-    ...(count(firstPeopleSeed, firstAdoptionSeed) >= seedsForCoverage ? inEveryPeopleBatch : []),
+    ...(count(firstPeopleSeed, firstReceiptSeed) >= seedsForCoverage ? inEveryPeopleBatch : []),
+    ...(count(firstReceiptSeed, firstAdoptionSeed) >= seedsForCoverage ? inEveryReceiptBatch : []),
     ...(count(firstAdoptionSeed, firstReleaseSeed) >= seedsForBackendCoverage ? inEveryAdoptionBatch : []),
     ...(count(firstReleaseSeed, firstPersonalLinkSeed) >= seedsForBackendCoverage ? inEveryReleaseBatch : []),
     ...(count(firstPersonalLinkSeed, Infinity) >= seedsForCoverage ? inEveryPersonalLinkBatch : []),

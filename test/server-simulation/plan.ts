@@ -100,6 +100,9 @@ export const firstMixedSeed = 4_280_000_000;
 /** Seeds from here on have people and only a signaling server. They have no `Plan`: see `people/party.ts`. */
 export const firstPeopleSeed = 4_290_000_000;
 
+/** Seeds from here on have members whose rules differ. They have no `Plan`: see `receipts/circle.ts`. */
+export const firstReceiptSeed = 4_293_000_000;
+
 /** Seeds from here on add a server to an existing group. They have no `Plan`: see `adoption/household.ts`. */
 export const firstAdoptionSeed = 4_294_000_000;
 

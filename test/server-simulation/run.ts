@@ -14,7 +14,15 @@ import { Party } from './people/party.ts';
 import { loadReleasedBuild } from './personal-links/builds.ts';
 import { Club } from './personal-links/club.ts';
 import { playPersonalLinks } from './personal-links/personal-links.ts';
-import { firstAdoptionSeed, firstPeopleSeed, firstPersonalLinkSeed, firstReleaseSeed } from './plan.ts';
+import {
+  firstAdoptionSeed,
+  firstPeopleSeed,
+  firstPersonalLinkSeed,
+  firstReceiptSeed,
+  firstReleaseSeed,
+} from './plan.ts';
+import { Circle, type CircleScript } from './receipts/circle.ts';
+import { playReceipts } from './receipts/receipts.ts';
 import { playReleases } from './releases/releases.ts';
 import { Team } from './releases/team.ts';
 import type { Report, RunResult } from './report.ts';
@@ -123,6 +131,7 @@ export function runSeed(seed: number, scenario: Scenario | null = null): Promise
   if (seed >= firstPersonalLinkSeed) return runPersonalLinks(seed);
   if (seed >= firstReleaseSeed) return runReleases(seed);
   if (seed >= firstAdoptionSeed) return runAdoption(seed);
+  if (seed >= firstReceiptSeed) return runCircle(seed, { play: playReceipts });
   if (seed >= firstPeopleSeed) return runParty(seed);
   const stage = new Stage(seed);
   const { scheduler, report } = stage;
@@ -133,6 +142,16 @@ function runParty(seed: number): Promise<RunResult> {
   const party = new Party(seed);
   const { scheduler, report } = party;
   return run({ seed, scheduler, report, maxEvents: maxEventsPerRun }, () => playMeetings(party));
+}
+
+export function runCircle(seed: number, { plan, play: direct }: CircleScript): Promise<RunResult> {
+  const circle = new Circle(seed, plan);
+  const { scheduler, report } = circle;
+  // Each replaced state causes a warning, which belongs in the story.
+  const { warn } = console;
+  console.warn = (message: string) => report.tell(message.slice(0, 110));
+  const ran = run({ seed, scheduler, report, maxEvents: maxEventsPerRun }, () => direct(circle));
+  return ran.finally(() => (console.warn = warn));
 }
 
 function runAdoption(seed: number): Promise<RunResult> {

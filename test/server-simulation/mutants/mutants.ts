@@ -6,6 +6,7 @@ import { hibernationMutants } from './hibernation-mutants.ts';
 import { lossMutants } from './loss-mutants.ts';
 import { peopleMutants } from './people-mutants.ts';
 import { personalLinkMutants } from './personal-link-mutants.ts';
+import { receiptMutants } from './receipt-mutants.ts';
 import { releaseMutants } from './release-mutants.ts';
 import { routingMutants } from './routing-mutants.ts';
 import { sealMutants } from './seal-mutants.ts';
@@ -344,6 +345,7 @@ hosted.leadSoon();`,
   ...lossMutants,
   ...peopleMutants,
   ...personalLinkMutants,
+  ...receiptMutants,
   ...releaseMutants,
   ...routingMutants,
   ...sealMutants,

@@ -15,6 +15,6 @@ export interface ServerMutant {
   readonly bug: string;
   readonly breaks: readonly Invariant[];
   /** Of the seeds that are most likely to find it. The other names select plans without focuses. */
-  readonly focus: FocusName | 'people' | 'releases' | 'personal-links' | null;
+  readonly focus: FocusName | 'people' | 'receipts' | 'releases' | 'personal-links' | null;
   readonly edits: readonly Edit[];
 }

@@ -1,7 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { runSeeds, seedsFrom } from '../../../scripts/simulate-server/pool.ts';
 import { coverageGaps, describeWaitingGroups, seedsForCoverage, seedsForRareOutcomes } from '../coverage.ts';
-import { firstBackendSeed, firstMixedSeed, firstPeopleSeed, firstPersonalLinkSeed, firstReleaseSeed } from '../plan.ts';
+import {
+  firstBackendSeed,
+  firstMixedSeed,
+  firstPeopleSeed,
+  firstPersonalLinkSeed,
+  firstReceiptSeed,
+  firstReleaseSeed,
+} from '../plan.ts';
 import type { RunResult } from '../report.ts';
 import { cases, fullTier } from '../../cases.ts';
 
@@ -12,6 +19,7 @@ describe('the server simulation', () => {
       firstBackendSeed,
       firstMixedSeed + 14,
       firstPeopleSeed,
+      firstReceiptSeed,
       firstReleaseSeed + 4,
       firstPersonalLinkSeed + 1,
     ];

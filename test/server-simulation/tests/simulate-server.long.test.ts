@@ -4,7 +4,7 @@ import { seedsFrom } from '../../../scripts/simulate-server/pool.ts';
 import { seedsWith } from '../focus.ts';
 import { serverMutants } from '../mutants/mutants.ts';
 import type { ServerMutant } from '../mutants/server-mutant.ts';
-import { firstPeopleSeed, firstPersonalLinkSeed, firstReleaseSeed } from '../plan.ts';
+import { firstPeopleSeed, firstPersonalLinkSeed, firstReceiptSeed, firstReleaseSeed } from '../plan.ts';
 import { mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
 import { startSimulationWorker } from './simulation-worker.ts';
 
@@ -17,6 +17,7 @@ const passes = async (seed: number): Promise<boolean> => (await correct.run(seed
 
 function candidatesFor({ focus }: ServerMutant): readonly number[] {
   if (focus === 'people') return seedsFrom(firstPeopleSeed, 100);
+  if (focus === 'receipts') return seedsFrom(firstReceiptSeed, 100);
   if (focus === 'personal-links') return seedsFrom(firstPersonalLinkSeed, 100);
   return focus === 'releases' ? seedsFrom(firstReleaseSeed, 100) : seedsWith(focus, 100);
 }

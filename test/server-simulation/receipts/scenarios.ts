@@ -1,0 +1,38 @@
+/** Orders of events that the random steps of the plan `receipts` rarely produce. Each ends with its usual checks. */
+import assert from 'node:assert/strict';
+import type { Circle, CirclePlan, CircleScript } from './circle.ts';
+import { reunite, settle } from './reunion.ts';
+import type { Sitting } from './sitting.ts';
+
+const plain = { isSensitive: false };
+const sensitive = { isSensitive: true };
+
+const script = (plan: Partial<CirclePlan>, play: CircleScript['play']): CircleScript => ({
+  plan: { difference: 'value', snapshotEntries: null, ...plan },
+  play,
+});
+
+/** Resolves with the tabs of Ann, who owns the group and has the engine `x`, and of Bo, who has `y`. */
+async function meet(circle: Circle): Promise<{ readonly ann: Sitting; readonly bo: Sitting }> {
+  const ann = await circle.found('x');
+  const bo = await circle.open(await circle.newUser('editor', 'y'));
+  await ann.write([plain]);
+  assert(await settle(circle), circle.describe());
+  return { ann, bo };
+}
+
+/** Bo writes if his tab lets him, and then everybody meets. Nothing that Ann was shown may be lost. */
+async function expectAnnToWin(circle: Circle, bo: Sitting): Promise<void> {
+  await bo.write([plain], 5000);
+  await reunite(circle);
+  const [ann] = circle.users;
+  assert(!circle.results.losses.some(({ author }) => author === ann), 'Ann has lost a result');
+}
+
+export const circleScenarios: Readonly<Record<string, CircleScript>> = {
+  'the results of a burst beyond a landmark stay': script({ server: 'host', hasRoles: false }, async (circle) => {
+    const { ann, bo } = await meet(circle);
+    await ann.write(Array.from({ length: 1100 }, () => sensitive));
+    await expectAnnToWin(circle, bo);
+  }),
+};
