@@ -67,6 +67,8 @@ export class ReceiptCheck {
   #isOverruled = false;
   /** The last command whose result this browser has reported. */
   #reported: Index = 0;
+  /** The last entry that was applied while the member ran. Only a later receipt can end what has stopped it. */
+  #ranThrough: Index = 0;
   #waiting: (Change & { readonly done: (isRight: boolean) => void })[] = [];
   lastChange: Change = noChange;
   /** The last receipt that has matched; null if none has since the start, or since a snapshot. */
@@ -116,7 +118,8 @@ export class ReceiptCheck {
 
   /** Called after each entry, also while this member is stopped, and before the entry's outcome is reported. */
   applied({ index, kind }: Entry, effect: EntryEffect<unknown> | null): void {
-    const { machine } = this.#init;
+    const { machine, isRunning } = this.#init;
+    if (isRunning()) this.#ranThrough = index;
     const isUpgraded = machine.version !== this.#version;
     this.#version = machine.version;
     if (!machine.hasState || !this.isActive) return;
@@ -167,7 +170,8 @@ export class ReceiptCheck {
     const { receipt, own } = unchecked;
     if (digest === receipt.digest) {
       // A stand-in may have replayed the log with the same wrong rules as this member (C36).
-      this.mustResume = !isRunning() && (this.contradiction !== null || receipt.sender !== 'stand-in');
+      const isConvincing = this.contradiction !== null || receipt.sender !== 'stand-in';
+      this.mustResume = !isRunning() && receipt.position > this.#ranThrough && isConvincing;
       this.matched = receipt;
       this.contradiction = null;
       this.mustOverrule = false;

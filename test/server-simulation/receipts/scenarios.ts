@@ -35,4 +35,21 @@ export const circleScenarios: Readonly<Record<string, CircleScript>> = {
     await ann.write(Array.from({ length: 1100 }, () => sensitive));
     await expectAnnToWin(circle, bo);
   }),
+
+  'a receipt that matches does not end a later refusal of the replay': script(
+    { server: 'signaling' },
+    async (circle) => {
+      const { ann, bo } = await meet(circle);
+      // This receipt follows Ann's checkpoint, so her next visit replays it.
+      await ann.write([plain]);
+      await bo.close('leaves');
+      await circle.scheduler.sleep(1500);
+      await ann.write([sensitive]);
+      await ann.close('leaves');
+      ann.user.engine = 'y';
+      const updated = await circle.open(ann.user);
+      await circle.scheduler.sleep(3000);
+      assert(updated.isStopped, updated.describe());
+    },
+  ),
 };
