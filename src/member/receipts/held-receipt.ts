@@ -57,7 +57,7 @@ export class HeldReceipt {
     const { id, raft, peers, clock, mayWrite } = this.#init;
     this.beforeBatchOf(proposer);
     const receipt = receiptIn(batch);
-    if (receipt === null || !mayWrite(proposer) || !wouldCount(raft, receipt.index)) return;
+    if (receipt === null || !mayWrite(proposer) || !wouldCount(raft, receipt.index, proposer)) return;
     const { index, sender } = receipt;
     // Nothing may replace a receipt from an earlier visit, or one that overrules. 1.0.0-rc.3 votes in the meantime.
     const mayWait = sender === 'author' && index >= batch.checkedAt && !peers.hasPeerWithoutReceipts;
@@ -101,7 +101,7 @@ export class HeldReceipt {
     const held = this.#held;
     if (held === null || raft.role !== 'leader') return;
     this.#held = null;
-    if (wouldCount(raft, held.index)) append(held.batch, held.proposer);
+    if (wouldCount(raft, held.index, held.proposer)) append(held.batch, held.proposer);
   }
 
   /** Gives the receipt to this leader's possible successors. */

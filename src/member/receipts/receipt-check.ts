@@ -141,7 +141,7 @@ export class ReceiptCheck {
       this.#unchecked = { receipt, own };
       this.#isOverruled ||= receipt.sender === 'overruling';
     }
-    this.states.clear();
+    this.states.dropBefore(receipt.index);
   }
 
   #changed(index: Index, { session, command }: EntryEffect<unknown>): void {

@@ -1,6 +1,6 @@
 /** Which receipts count, as far as the log shows it. A member without a state can tell that too. */
 import type { Raft } from '../../core/raft.ts';
-import type { Index } from '../../core/types.ts';
+import type { Entry, Index, NodeId } from '../../core/types.ts';
 import { decodeEntry, mayChangeState } from '../../machine/log/entries.ts';
 import { type LoggedReceipt, mayBeReceipt } from '../../machine/log/receipt.ts';
 
@@ -14,19 +14,27 @@ export const landmarkInterval = 1024;
 
 export const isLandmark = (index: Index): boolean => index % landmarkInterval === 0;
 
-export function receiptAt(log: Log, position: Index): LoggedReceipt | null {
-  const entry = log.entryAt(position);
+export const receiptAt = (log: Log, position: Index): LoggedReceipt | null => loggedReceiptIn(log.entryAt(position));
+
+export function loggedReceiptIn(entry: Entry | undefined): LoggedReceipt | null {
   const decoded = entry !== undefined && mayBeReceipt(entry.data) ? decodeEntry(entry) : null;
-  if (decoded?.content.kind !== 'receipt' || decoded.head.proposer === null) return null;
-  return { ...decoded.content.receipt, position, proposer: decoded.head.proposer };
+  if (entry === undefined || decoded?.content.kind !== 'receipt' || decoded.head.proposer === null) return null;
+  return { ...decoded.content.receipt, position: entry.index, proposer: decoded.head.proposer };
 }
 
-/** Returns whether a receipt for the state at `index` would count as the next entry: no other lies between (C40). */
-export function wouldCount(log: Log, index: Index): boolean {
+/**
+ * Returns whether a logged receipt keeps that of `proposer` for the state at `index` from counting (C40). Hers might
+ * reverse it, unless it is her own for an earlier state.
+ */
+export const voids = (logged: LoggedReceipt | null, index: Index, proposer: NodeId): boolean =>
+  logged !== null && logged.position > index && (logged.proposer !== proposer || logged.index >= index);
+
+/** Returns whether the receipt of `proposer` for the state at `index` would count as the next entry. */
+export function wouldCount(log: Log, index: Index, proposer: NodeId): boolean {
   const { lastIndex } = log;
   if (index > lastIndex || (lastIndex - index >= maxReceiptLag && !isLandmark(index))) return false;
   for (let later = lastIndex; later > index; later--) {
-    if (log.entryAt(later) === undefined || receiptAt(log, later) !== null) return false;
+    if (log.entryAt(later) === undefined || voids(receiptAt(log, later), index, proposer)) return false;
   }
   return true;
 }

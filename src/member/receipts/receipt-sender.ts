@@ -19,7 +19,7 @@ import type { CommandSigning } from '../member-policy.ts';
 import type { PeerDeps } from '../peer-reports.ts';
 import type { Alarm } from './alarm.ts';
 import { overdueMs, type ReceiptCheck } from './receipt-check.ts';
-import { landmarkInterval, maxReceiptLag } from './receipt-log.ts';
+import { landmarkInterval, maxReceiptLag, voids } from './receipt-log.ts';
 
 export interface ReceiptSenderInit extends Pick<PeerDeps, 'id' | 'raft' | 'peers'> {
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'receipt' | 'hasState'>;
@@ -40,7 +40,7 @@ export interface ReceiptSenderInit extends Pick<PeerDeps, 'id' | 'raft' | 'peers
 /** The last receipt that was sent. It is repeated if one of these changes, or when it is overdue. */
 interface Sent {
   readonly owed: Index;
-  /** The position of the last receipt in the log, which voids every one that names an earlier entry. */
+  /** The position of the last receipt in the log, which may have voided this one. */
   readonly after: Index;
   readonly link: object | null;
   readonly term: Term;
@@ -74,7 +74,8 @@ export class ReceiptSender {
 
   /** Whether the digest of an earlier visit has not reached the log. */
   get hasStoredDigest(): boolean {
-    if ((this.#init.machine.receipt?.position ?? 0) > (this.#stored?.receipt.index ?? 0)) this.#stored = null;
+    const { id, machine } = this.#init;
+    if (this.#stored !== null && voids(machine.receipt, this.#stored.receipt.index, id)) this.#stored = null;
     return this.#stored !== null;
   }
 

@@ -17,7 +17,7 @@ import type { PeerDeps } from '../peer-reports.ts';
 import { Alarm } from './alarm.ts';
 import { HeldReceipt, type HeldReceiptInit } from './held-receipt.ts';
 import { type Contradiction, ReceiptCheck, type ReceiptCheckInit } from './receipt-check.ts';
-import { receiptAt } from './receipt-log.ts';
+import { receiptAt, voids } from './receipt-log.ts';
 import { ReceiptSender, type ReceiptSenderInit } from './receipt-sender.ts';
 import type { ReplayCheck } from '../snapshots/replay-check.ts';
 
@@ -140,10 +140,10 @@ export class Receipts {
 }
 
 /** Returns the stored digest if it is that of a state of the group's rules, and the stored log has no later receipt. */
-function unloggedDigest({ raft, stored }: ReceiptsInit): StoredDigest | null {
+function unloggedDigest({ id, raft, stored }: ReceiptsInit): StoredDigest | null {
   if (stored === null || stored.index === 0 || stored.substitute !== 0) return null;
   for (let position = raft.lastIndex; position > Math.max(stored.index, raft.startIndex); position--) {
-    if (receiptAt(raft, position) !== null) return null;
+    if (voids(receiptAt(raft, position), stored.index, id)) return null;
   }
   return stored.index < raft.startIndex ? null : stored;
 }

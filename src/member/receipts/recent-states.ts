@@ -1,5 +1,5 @@
 /**
- * The states that a receipt can still name: those since the last receipt. States are immutable and share their parts,
+ * The states that a receipt can still name: those since the one that the last receipt names. States are immutable and share their parts,
  * so keeping one costs no copy.
  */
 import type { Index } from '../../core/types.ts';
@@ -53,6 +53,12 @@ export class RecentStates {
   at(index: Index): RecentState | undefined {
     const covers = ({ from, to }: RecentState): boolean => from <= index && index <= to;
     return this.#states.findLast(covers) ?? this.#landmarks.findLast(covers);
+  }
+
+  dropBefore(index: Index): void {
+    const isKept = ({ to }: RecentState): boolean => to >= index;
+    this.#states = this.#states.filter(isKept);
+    this.#landmarks = this.#landmarks.filter(isKept);
   }
 
   clear(): void {

@@ -13,7 +13,7 @@
  * differs, it is **refused** (C36): the member counts as diverged, and keeps its digest and its snapshot, until another
  * member's state replaces its own, or the application accepts the replay. Any other difference is only reported.
  */
-import type { Entry, Index, PersistentState } from '../../core/types.ts';
+import type { Entry, Index, NodeId, PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { previousRequired } from '../../machine/apply/group-version.ts';
 import { editHint, type MachineDefinition } from '../../machine/machine.ts';
@@ -22,6 +22,7 @@ import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { type DigestWork, StateHasher } from '../../machine/snapshot/state-digest.ts';
 import type { DigestSlot, StoredDigest } from '../../storage/storage.ts';
 import { decodeEntry } from '../../machine/log/entries.ts';
+import { loggedReceiptIn, voids } from '../receipts/receipt-log.ts';
 
 /** The hashing steps per tick. */
 const stepsInTick = 4096;
@@ -48,6 +49,8 @@ const refusalSentence =
 type AnyDefinition = MachineDefinition<unknown, unknown, unknown>;
 
 export interface ReplayCheckInit {
+  /** The member whose receipts the log may have. Omitted for a copy. */
+  readonly id?: NodeId;
   readonly definition: AnyDefinition;
   readonly machine: Pick<
     ReplicatedMachine<unknown, unknown, unknown>,
@@ -119,9 +122,10 @@ export class ReplayCheck {
     // Until the first command, nothing depends on `initial`.
     const hasHistory = !this.#isFromInitial || persistent.entries.some(runsRules);
     // A later receipt overrules the digest, whose state may have lost. A copy is checked against its digest alone.
-    const isLater = (entry: Entry): boolean =>
-      entry.index > (slot.digest?.index ?? 0) && decodeEntry(entry)?.content.kind === 'receipt';
-    const isOverruled = init.isInLog !== undefined && persistent.entries.some(isLater);
+    const { id } = init;
+    const isOverruled =
+      id !== undefined &&
+      persistent.entries.some((entry) => voids(loggedReceiptIn(entry), slot.digest?.index ?? 0, id));
     this.#expected = hasHistory && !isOverruled ? slot.digest : null;
     // The group may start with the `initial` of another release that has this number (C22).
     if (hasHistory || !isReducer(definition) || definition.fingerprint !== undefined) return;

@@ -52,4 +52,18 @@ export const circleScenarios: Readonly<Record<string, CircleScript>> = {
       assert(updated.isStopped, updated.describe());
     },
   ),
+
+  "an author's last receipt counts after her earlier one": script({ server: 'host' }, async (circle) => {
+    const { ann, bo } = await meet(circle);
+    const { scheduler } = circle;
+    ann.user.browser.computer.latencyMs = 100;
+    await ann.write([plain]);
+    // The server appends the first receipt while the second result is on its way.
+    await scheduler.sleep(2450);
+    await ann.write([sensitive]);
+    await scheduler.sleep(20);
+    await ann.close('leaves');
+    await scheduler.sleep(1000);
+    await expectAnnToWin(circle, bo);
+  }),
 };
