@@ -77,6 +77,8 @@ export class ReceiptCheck {
   contradiction: Contradiction | null = null;
   /** The last entry that this member has proposed since it started, and so must send a receipt for. */
   lastOwn: Index = 0;
+  /** The last command that any tab of this browser has proposed since this member started. */
+  #lastShown: Index = 0;
   /** The last command of any tab of this browser; 0 if the snapshot has it. */
   lastWritten: Index = 0;
   /** Whether this member's next receipt overrules the last one. */
@@ -116,6 +118,11 @@ export class ReceiptCheck {
     return this.#reported > this.confirmed;
   }
 
+  /** Whether the store must keep the state's digest. A secondary tab has no store, so this also covers its results. */
+  get needsStoredDigest(): boolean {
+    return !this.isActive || Math.max(this.lastOwn, this.#lastShown) > this.confirmed;
+  }
+
   /** Called after each entry, also while this member is stopped, and before the entry's outcome is reported. */
   applied({ index, kind }: Entry, effect: EntryEffect<unknown> | null): void {
     const { machine, isRunning } = this.#init;
@@ -153,6 +160,7 @@ export class ReceiptCheck {
     if (isOfBrowser && !isReplayed) this.check();
     // A replay need not reach the state that the user was shown, so only the stored digest speaks for that.
     if (isOwn && !isReplayed) this.lastOwn = index;
+    if (isOfBrowser && !isReplayed) this.#lastShown = index;
     if (isOfBrowser && isRunning()) this.#reported = index;
     if (isOfBrowser) this.lastWritten = index;
     this.lastChange = { index, at: isReplayed && !isOfBrowser ? noChange.at : clock.now() };
@@ -213,7 +221,7 @@ export class ReceiptCheck {
     this.#version = machine.version;
     this.#unchecked = this.matched = this.contradiction = null;
     this.#isOverruled = this.mustOverrule = false;
-    this.#reported = this.lastOwn = this.lastWritten = 0;
+    this.#reported = this.#lastShown = this.lastOwn = this.lastWritten = 0;
     this.lastChange = noChange;
     this.states.clear();
     for (const { done } of this.#waiting.splice(0)) done(false);

@@ -66,4 +66,17 @@ export const circleScenarios: Readonly<Record<string, CircleScript>> = {
     await scheduler.sleep(1000);
     await expectAnnToWin(circle, bo);
   }),
+
+  "a secondary tab's result stays when the leading tab closes": script({ server: 'signaling' }, async (circle) => {
+    const { ann, bo } = await meet(circle);
+    const { scheduler } = circle;
+    await bo.close('leaves');
+    const second = await circle.open(ann.user);
+    await scheduler.sleep(3000);
+    await second.write([sensitive]);
+    await scheduler.sleep(20);
+    await ann.close('leaves');
+    await scheduler.sleep(3000);
+    await expectAnnToWin(circle, await circle.open(bo.user));
+  }),
 };
