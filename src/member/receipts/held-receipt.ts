@@ -12,7 +12,7 @@ import type { Receipt } from '../../machine/log/receipt.ts';
 import type { ProposalBatch } from '../commands/proposal-queue.ts';
 import type { PeerDeps } from '../peer-reports.ts';
 import type { Alarm } from './alarm.ts';
-import { maxReceiptLag, wouldCount } from './receipt-log.ts';
+import { lastChangeThrough, maxReceiptLag, wouldCount } from './receipt-log.ts';
 import type { Index, NodeId } from '../../core/types.ts';
 import type { CheckedBatch } from '../commands/command-appender.ts';
 
@@ -59,6 +59,8 @@ export class HeldReceipt {
     const receipt = receiptIn(batch);
     if (receipt === null || !mayWrite(proposer) || !wouldCount(raft, receipt.index, proposer)) return;
     const { index, sender } = receipt;
+    // The author of a later command may have been shown its result, and this receipt would void hers.
+    if (sender === 'stand-in' && lastChangeThrough(raft, raft.lastIndex) > index) return;
     // Nothing may replace a receipt from an earlier visit, or one that overrules. 1.0.0-rc.3 votes in the meantime.
     const mayWait = sender === 'author' && index >= batch.checkedAt && !peers.hasPeerWithoutReceipts;
     const { until, linkChanges } = this.#held ?? {

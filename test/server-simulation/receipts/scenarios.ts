@@ -79,4 +79,18 @@ export const circleScenarios: Readonly<Record<string, CircleScript>> = {
     await scheduler.sleep(3000);
     await expectAnnToWin(circle, await circle.open(bo.user));
   }),
+
+  'a stand-in gives way to an author': script({ server: 'host' }, async (circle) => {
+    const { ann, bo } = await meet(circle);
+    const { scheduler } = circle;
+    // Ann applies the due command later than Bo, so she writes before she would stand in herself.
+    ann.user.browser.computer.latencyMs = 200;
+    bo.user.browser.computer.latencyMs = 100;
+    await ann.write([{ ...plain, timerMs: 4000 }]);
+    await scheduler.until(() => bo.group?.state.timer === null, 10_000);
+    await scheduler.sleep(4750);
+    await ann.write([plain]);
+    await scheduler.sleep(1500);
+    await expectAnnToWin(circle, bo);
+  }),
 };
