@@ -126,6 +126,7 @@ export function leavingStoreBehind(record: GroupRecord, generation: Generation):
 export interface Retention {
   /** Absent if the log has yet to be compared with the group. */
   readonly lost?: LostEntries;
+  readonly cause?: CopyCause;
   /** Hashes the state of the log in this tab. It stands in for the digest that a store in memory does not keep. */
   readonly digestState?: () => StoredDigest | null;
   /** Receives the id of the group that holds the log, before the member is replaced. */
@@ -148,10 +149,10 @@ export async function replaceClonedMember(
   const preserve: PreserveStore = async (state, read, { durability, digestSlot }) => {
     const retention = inspectLog(state.entries);
     if (retention === null) return;
-    const { lost } = retention;
+    const { lost, cause } = retention;
     const isLateDigest = durability === 'memory' || digestSlot === undefined;
     const digest = isLateDigest ? retention.digestState?.() : digestSlot.digest;
-    const group = await storeCopy(database, record, random, { state, read, lost, digest, isLateDigest });
+    const group = await storeCopy(database, record, random, { state, read, lost, digest, isLateDigest, cause });
     await retention.stored(group);
   };
   const { generation = [] } = record;
@@ -164,7 +165,7 @@ interface CopyContent extends Pick<CommittedState, 'state' | 'read'> {
   readonly digest: StoredDigest | null | undefined;
   /** See `ReplacedMember.isLateDigest`. */
   readonly isLateDigest: boolean;
-  readonly cause?: CopyCause;
+  readonly cause?: CopyCause | undefined;
 }
 
 /**

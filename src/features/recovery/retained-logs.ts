@@ -13,6 +13,7 @@ import type { LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
 import { entriesOf, type GroupRecord, storeOf, type Database } from '../../storage/database.ts';
 import { digestOf, logComparison, lostEntries, lostIds } from './log-comparison.ts';
+import { resultsToKeep } from './replaced-results.ts';
 import { replaceClonedMember } from './new-generation.ts';
 import type { LossReports } from './loss-reports.ts';
 import type { RetainedLog } from '../../storage/retained-log.ts';
@@ -60,7 +61,8 @@ export function replaceRecoveredMember(
 }
 
 /**
- * Reports each retained log that has commands which the group lacks, and deletes the others.
+ * Reports each retained log that has commands which the group lacks. Deletes the others, unless they may have a lost
+ * result.
  * @param member has just completed a linearizable read
  * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT; the remaining logs are then compared after the next opening
  */
@@ -84,7 +86,13 @@ export async function compareRetainedLogs(
         settleWhenReceived(context, log.group);
         continue;
       }
-      await deleteStored(platform, 'discardCopy', log.group);
+      const kept = resultsToKeep(member, entries);
+      if (kept === null) await deleteStored(platform, 'discardCopy', log.group);
+      else
+        await database.updateGroup(log.group, {
+          lost: kept.lost,
+          replaced: { ...retained.replaced, cause: kept.cause },
+        });
     }
     await removeRetainedLog(database, record.group, log.group);
   }

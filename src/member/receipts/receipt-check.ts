@@ -75,6 +75,8 @@ export class ReceiptCheck {
   matched: LoggedReceipt | null = null;
   /** Non-null while this member is stopped. */
   contradiction: Contradiction | null = null;
+  /** Whether a receipt has ever stopped this instance. */
+  hasDiffered = false;
   /** The last entry that this member has proposed since it started, and so must send a receipt for. */
   lastOwn: Index = 0;
   /** The last command that any tab of this browser has proposed since this member started. */
@@ -187,6 +189,7 @@ export class ReceiptCheck {
       // Two backends that differ would otherwise answer each other for ever.
       if (receipt.sender !== 'overruling') this.#overrule();
     } else {
+      this.hasDiffered = true;
       const hadState = this.#lastStored > 0 || this.matched !== null;
       const hasLost =
         (this.hasUnconfirmedResult && receipt.proposer !== this.#init.id) || (isOverruled && hadState && isRunning());

@@ -93,4 +93,21 @@ export const circleScenarios: Readonly<Record<string, CircleScript>> = {
     await scheduler.sleep(1500);
     await expectAnnToWin(circle, bo);
   }),
+
+  'a loser keeps her copy across a recovery': script({ server: 'host', snapshotEntries: 4 }, async (circle) => {
+    const { ann, bo } = await meet(circle);
+    const { scheduler, server } = circle;
+    bo.user.browser.computer.latencyMs = 100;
+    const writing = bo.write([sensitive]).then(() => bo.close('leaves'));
+    await scheduler.sleep(150);
+    await Promise.all([writing, ann.write([plain])]);
+    await ann.write(Array.from({ length: 10 }, () => plain));
+    await scheduler.sleep(4000);
+    await server?.whileDown(async () => {
+      await scheduler.sleep(6000);
+      await ann.call('recover', (group) => group.recover({ acceptDataLoss: true }));
+    });
+    await reunite(circle);
+    assert.equal(circle.results.losses.length, 1);
+  }),
 };

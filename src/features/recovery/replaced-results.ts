@@ -1,0 +1,44 @@
+/** Decides whether a log that a recovery has replaced stays as a copy, although the group has all of its commands. */
+import type { Entry } from '../../core/types.ts';
+import { haveSameHost } from '../../ids.ts';
+import { decodeEntry } from '../../machine/log/entries.ts';
+import type { Member } from '../../member/member.ts';
+import { loggedReceiptIn, receiptFor } from '../../member/receipts/receipt-log.ts';
+import type { CopyCause, LostEntries } from '../../storage/retained-log.ts';
+
+type AnyMember = Member<unknown, never, unknown>;
+
+interface KeptResults {
+  readonly cause: CopyCause;
+  readonly lost: LostEntries;
+}
+
+/**
+ * Returns why to keep the log; null if it has no result that may be lost.
+ * @param member has replaced the log's member, and has caught up
+ */
+export function resultsToKeep(member: AnyMember, log: readonly Entry[]): KeptResults | null {
+  return hasSkippedResult(member, log) ? { cause: 'unconfirmed', lost: { indexes: [], isComplete: true } } : null;
+}
+
+/**
+ * Returns whether the log has a result of this browser without a receipt, and a snapshot skips it. If the new member
+ * applies that command itself, a receipt shows whether the result is lost.
+ */
+function hasSkippedResult({ id, components }: AnyMember, log: readonly Entry[]): boolean {
+  const { raft, receipts } = components;
+  const isOwn = (entry: Entry): boolean => {
+    const { content, head } = decodeEntry(entry) ?? {};
+    return content?.kind === 'command' && !!head?.proposer && haveSameHost(head.proposer, id);
+  };
+  // A recovery drops the receipts that it has not found, and those of a merged history.
+  const isKeptReceipt = (entry: Entry): boolean =>
+    loggedReceiptIn(entry) !== null &&
+    (entry.index <= raft.startIndex || raft.entryAt(entry.index)?.term === entry.term);
+  const last = log.findLast((entry) => isOwn(entry) || isKeptReceipt(entry));
+  if (last === undefined || !isOwn(last) || !receipts.check.isActive) return false;
+  const sender = raft.entryAt(last.index)?.term === last.term ? receiptFor(raft, last.index)?.proposer : undefined;
+  // The stored member that follows one that has differed may stop too, and then copies a later snapshot.
+  const isSkipped = (raft.snapshot?.index ?? 0) >= last.index || receipts.check.hasDiffered;
+  return isSkipped && (sender === undefined || !haveSameHost(sender, id));
+}
