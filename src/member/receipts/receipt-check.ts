@@ -145,6 +145,8 @@ export class ReceiptCheck {
 
   #received(receipt: LoggedReceipt): void {
     const own = this.states.at(receipt.index);
+    // Only a receipt that overrules can now take that result away, even if this one is never compared.
+    if (receipt.index >= this.#reported && haveSameHost(receipt.proposer, this.#init.id)) this.#reported = 0;
     // A receipt of another history, or for a state that this code has migrated, says nothing about this one.
     if (own?.time === receipt.time && own.form === receipt.form) {
       this.#unchecked = { receipt, own };

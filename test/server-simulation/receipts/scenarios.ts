@@ -1,7 +1,7 @@
 /** Orders of events that the random steps of the plan `receipts` rarely produce. Each ends with its usual checks. */
 import assert from 'node:assert/strict';
 import type { Circle, CirclePlan, CircleScript } from './circle.ts';
-import { reunite, settle } from './reunion.ts';
+import { isTold, reunite, settle } from './reunion.ts';
 import type { Sitting } from './sitting.ts';
 
 const plain = { isSensitive: false };
@@ -109,5 +109,19 @@ export const circleScenarios: Readonly<Record<string, CircleScript>> = {
     });
     await reunite(circle);
     assert.equal(circle.results.losses.length, 1);
+  }),
+
+  'a result with its own receipt does not count as lost': script({ server: 'signaling' }, async (circle) => {
+    const { ann, bo } = await meet(circle);
+    const { scheduler } = circle;
+    await circle.open(await circle.newUser('editor', 'y'));
+    await ann.write([plain]);
+    await scheduler.sleep(2000);
+    await bo.write([sensitive]);
+    await scheduler.until(() => ann.isStopped, 5000);
+    // Her next visit replays her receipt and Bo's in one batch.
+    await ann.close('leaves');
+    await reunite(circle);
+    assert(!isTold(circle, ann.user), 'Ann is told that she has lost a result');
   }),
 };
