@@ -22,7 +22,7 @@ import { type RecentState, RecentStates } from './recent-states.ts';
 /** A receipt that this member's state contradicts. */
 export interface Contradiction {
   readonly receipt: LoggedReceipt;
-  /** The first entry at which a snapshot has the state that the receipt names. */
+  /** The first entry at which a snapshot may lead to the state that the receipt names. */
   readonly from: Index;
   /** Identifies this member's state, if its user loses a result with it; otherwise null. */
   readonly lostKey: string | null;
@@ -197,9 +197,22 @@ export class ReceiptCheck {
         (this.hasUnconfirmedResult && receipt.proposer !== this.#init.id) || (isOverruled && hadState && isRunning());
       const lostKey = hasLost ? `${own.from}:${digest}` : null;
       this.mustResume = false;
-      this.contradiction = { receipt, from: own.from, lostKey };
+      this.contradiction = {
+        receipt,
+        from: lostKey === null && this.#mayUseCheckpoint(receipt) ? 1 : own.from,
+        lostKey,
+      };
       contradicted(this.contradiction);
     }
+  }
+
+  /**
+   * Returns whether a server's snapshot may help, even if it is older than the receipt. After a recovery, every member
+   * replays the whole log, which no single engine may be able to do, and no page has a state to supply.
+   */
+  #mayUseCheckpoint({ proposer }: LoggedReceipt): boolean {
+    const { raft, peers } = this.#init;
+    return raft.snapshot === null && peers.linkTo(proposer) === null;
   }
 
   /** Makes this member's state the group's. Every member that differs from it then stops. */

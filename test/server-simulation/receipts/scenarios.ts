@@ -124,4 +124,22 @@ export const circleScenarios: Readonly<Record<string, CircleScript>> = {
     await reunite(circle);
     assert(!isTold(circle, ann.user), 'Ann is told that she has lost a result');
   }),
+
+  "a recovered group continues from the server's checkpoint": script({ server: 'host' }, async (circle) => {
+    const { ann, bo } = await meet(circle);
+    const { scheduler, server } = circle;
+    // No engine can replay both of these.
+    for (const author of [ann, bo]) {
+      await author.write([sensitive]);
+      assert(await settle(circle), circle.describe());
+    }
+    await bo.close('leaves');
+    await scheduler.sleep(1000);
+    server?.copyStore();
+    await ann.write([plain]);
+    await scheduler.sleep(4000);
+    await server?.whileDown(() => Promise.resolve(server.storeCopy?.restore()));
+    await reunite(circle);
+    assert(!('state accepted' in circle.report.counts), 'nobody has the state');
+  }),
 };
