@@ -58,8 +58,8 @@ export class ReceiptSender {
   #standsInFor: Index = 0;
   /** The last landmark that a receipt has named. */
   #landmark: Index = 0;
-  /** The number of connected pages, and since when there are that many. */
-  #company = { count: 0, since: 0 };
+  /** The number of connected pages and the leader's term, and since when both are unchanged. */
+  #company: { count: number; term?: Term | undefined; since: number } = { count: 0, since: 0 };
 
   constructor(init: ReceiptSenderInit) {
     this.#init = init;
@@ -112,14 +112,19 @@ export class ReceiptSender {
   }
 
   #standInIfDue(): void {
-    const { peers, clock, alarm, check } = this.#init;
+    const { raft, peers, clock, alarm, check } = this.#init;
     const { lastChange, confirmed } = check;
-    if (lastChange.index <= Math.max(confirmed, this.#standsInFor)) {
+    if (lastChange.index <= confirmed) {
       this.#company.count = 0;
       return;
     }
     const count = peers.linked.filter((peer) => !peers.isAlwaysOn(peer)).length;
-    if (count !== this.#company.count) this.#company = { count, since: clock.now() };
+    const term = raft.contact?.term;
+    // The author may just have returned, or may repeat her receipt for a new leader.
+    if (count !== this.#company.count || term !== this.#company.term) {
+      this.#company = { count, term, since: clock.now() };
+      this.#standsInFor = 0;
+    }
     if (count > 0 && alarm.hasPassed(Math.max(lastChange.at, this.#company.since) + overdueMs))
       this.#standsInFor = lastChange.index;
   }

@@ -142,4 +142,21 @@ export const circleScenarios: Readonly<Record<string, CircleScript>> = {
     await reunite(circle);
     assert(!('state accepted' in circle.report.counts), 'nobody has the state');
   }),
+
+  "a stand-in waits for the author's receipt after an outage": script({ server: 'host' }, async (circle) => {
+    const { ann, bo } = await meet(circle);
+    const { scheduler, server } = circle;
+    bo.user.browser.computer.latencyMs = 3;
+    await ann.write([sensitive]);
+    await scheduler.sleep(200);
+    await server?.whileDown(() => scheduler.sleep(8000));
+    // Bo reaches the server first.
+    const term = bo.group?.status().member.term;
+    while (bo.group?.status().member.term === term) {
+      ann.user.browser.computer.offlineUntil = scheduler.now + 600;
+      await scheduler.sleep(100);
+    }
+    await scheduler.sleep(15_000);
+    await expectAnnToWin(circle, bo);
+  }),
 };
