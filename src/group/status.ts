@@ -10,6 +10,7 @@ import { neededToCommit } from '../core/two-voters.ts';
 import type { NodeId } from '../core/types.ts';
 import type { GroupId } from '../ids.ts';
 import { isLogOnly } from '../machine/log/log-command.ts';
+import type { RaftError } from '../errors.ts';
 import type { MemberStatus } from '../member/member-status.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';
 import type { SignalingStatus } from '../transport/transport.ts';
@@ -156,7 +157,7 @@ export function groupStatus(
   }: StatusInputs,
 ): GroupStatus {
   const own = replica.member.status();
-  const member = replica.resyncError ? { ...own, halted: replica.resyncError } : own;
+  const member = replica.resyncError ? { ...own, ...haltOfResync(replica.resyncError, own.applied) } : own;
   const { stopped, durability, storageProblem, versionProblem } = member;
   const phase = stopped !== null ? 'stopped' : replica.hasJoined ? 'running' : 'joining';
   const seen = replica.reviewPeers(member);
@@ -305,4 +306,10 @@ export function whyWaiting(status: GroupStatus, previous?: Cause): Parameters<Wa
   const problem = signalingProblem === undefined ? {} : { signalingProblem };
   const reason = noLeader ?? describeCause(cause, 0);
   return [{ present: link.connected.length + 1, signaling, ...problem, reason }, cause];
+}
+
+/** Only a receipt stops an empty replica with DIVERGED, and `acceptReplay` ends that stop. */
+function haltOfResync(halted: RaftError, index: number): Pick<MemberStatus, 'halted' | 'replayDifference'> {
+  if (halted.code !== 'DIVERGED') return { halted };
+  return { halted, replayDifference: { index, message: halted.message, isRefused: true } };
 }

@@ -155,6 +155,11 @@ export class Replacements implements GroupFeature {
     return this.#save({ lastReplayDifference });
   }
 
+  /** Records that the group has overruled the state of a store which a recovery has replaced. */
+  overruled(key: string): Promise<void> {
+    return this.#save({ lastDivergence: { key, at: this.#now } });
+  }
+
   onSwitch(): void {
     this.onMemberChanged();
     const before = this.#shown;

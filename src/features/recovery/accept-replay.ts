@@ -19,7 +19,7 @@ import type { AnyReplica } from '../../host/feature.ts';
 export async function acceptReplay(context: FeatureContext, tabs: PrimaryElection | null): Promise<void> {
   const { replicas, group } = context;
   replicas.checkOpen();
-  const shown = replicas.visible.member.components;
+  const shown = replicas[isResyncStopped(context) ? 'networked' : 'visible'].member.components;
   if (!shown.replayCheck?.refusal && shown.receipts.check.contradiction === null) {
     const message = 'this tab has not halted at a replay: check `status().member.replayDifference` first';
     throw new RaftError('NOT_RECOVERABLE', message);
@@ -28,6 +28,7 @@ export async function acceptReplay(context: FeatureContext, tabs: PrimaryElectio
     throw new RaftError('NOT_ALLOWED', 'only an owner may replace the saved state of the group');
   // Only the primary tab may modify the store.
   if (!replicas.isPrimary()) await tabs?.takeOver();
+  if (isResyncStopped(context)) await leaveStaleStore(context);
   await whenSwitched(context);
   const replica = replicas.visible;
   const { driver, snapshots, replayCheck, receipts } = replica.member.components;
@@ -46,11 +47,30 @@ export async function acceptReplay(context: FeatureContext, tabs: PrimaryElectio
   await group.snapshot({ timeoutMs: Infinity });
 }
 
+/** Whether a receipt has stopped the replica that is to replace a stale store, as after a recovery (I4). */
+const isResyncStopped = ({ replicas: { visible, networked } }: FeatureContext): boolean =>
+  visible.isCopy && networked.member.components.receipts.check.contradiction !== null;
+
+/**
+ * Lets that replica continue, so that a new stored member follows it. That member stops at the same receipt, and can
+ * overrule it. Only the stale store may still have the saved state, so it becomes a copy first.
+ */
+async function leaveStaleStore(context: FeatureContext): Promise<void> {
+  const { replicas } = context;
+  const { visible, networked } = replicas;
+  const { driver, receipts } = networked.member.components;
+  await replicas.change(async () => {
+    if ((await findCopy(context, visible)) === undefined) await keepCopy(context, visible, 'accepted');
+  });
+  if (receipts.check.contradiction !== null) driver.react(() => receipts.accept());
+  await whenSwitched(context, () => !replicas.visible.isSecondary || !replicas.isPrimary());
+}
+
 /** With access control, the stored member replays its log only as the signatures are verified. */
-function whenSwitched({ replicas, group }: FeatureContext): Promise<void> {
+function whenSwitched({ replicas, group }: FeatureContext, isFinal = (): boolean => true): Promise<void> {
   return new Promise((resolve) => {
     const check = (): void => {
-      if (replicas.visible !== replicas.networked && !replicas.isStopped()) return;
+      if ((replicas.visible !== replicas.networked || !isFinal()) && !replicas.isStopped()) return;
       stopWatching();
       resolve();
     };

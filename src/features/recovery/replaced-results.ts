@@ -1,5 +1,6 @@
 /** Decides whether a log that a recovery has replaced stays as a copy, although the group has all of its commands. */
 import type { Entry } from '../../core/types.ts';
+import type { FeatureContext } from '../../host/feature-context.ts';
 import { haveSameHost } from '../../ids.ts';
 import { decodeEntry } from '../../machine/log/entries.ts';
 import type { Member } from '../../member/member.ts';
@@ -14,10 +15,17 @@ interface KeptResults {
 }
 
 /**
- * Returns why to keep the log; null if it has no result that may be lost.
+ * Returns why to keep the log; null if it has no result that may be lost. Tells the user if another browser has
+ * overruled its state.
  * @param member has replaced the log's member, and has caught up
  */
-export function resultsToKeep(member: AnyMember, log: readonly Entry[]): KeptResults | null {
+export function resultsToKeep(context: FeatureContext, member: AnyMember, log: readonly Entry[]): KeptResults | null {
+  const { receipt } = member.components.machine;
+  const isOverruled = receipt?.sender === 'overruling' && receipt.position > (log.at(-1)?.index ?? 0);
+  if (isOverruled && !haveSameHost(receipt.proposer, member.id)) {
+    void context.replacements.overruled(`${receipt.index}:${receipt.digest}`);
+    return { cause: 'contradicted', lost: { indexes: [], isComplete: false } };
+  }
   return hasSkippedResult(member, log) ? { cause: 'unconfirmed', lost: { indexes: [], isComplete: true } } : null;
 }
 

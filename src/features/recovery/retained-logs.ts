@@ -86,7 +86,7 @@ export async function compareRetainedLogs(
         settleWhenReceived(context, log.group);
         continue;
       }
-      const kept = resultsToKeep(member, entries);
+      const kept = resultsToKeep(context, member, entries);
       if (kept === null) await deleteStored(platform, 'discardCopy', log.group);
       else
         await database.updateGroup(log.group, {

@@ -159,4 +159,19 @@ export const circleScenarios: Readonly<Record<string, CircleScript>> = {
     await scheduler.sleep(15_000);
     await expectAnnToWin(circle, bo);
   }),
+
+  'an owner accepts her state if a recovery has left nobody with one': script({ server: 'host' }, async (circle) => {
+    const { ann, bo } = await meet(circle);
+    const { scheduler, server } = circle;
+    server?.copyStore();
+    for (const author of [ann, bo]) {
+      await author.write([sensitive]);
+      assert(await settle(circle), circle.describe());
+    }
+    await server?.whileDown(() => Promise.resolve(server.storeCopy?.restore()));
+    await scheduler.sleep(1000);
+    circle.hasNewStores = true;
+    await reunite(circle);
+    assert('state accepted' in circle.report.counts, 'a member has the state');
+  }),
 };
