@@ -193,8 +193,7 @@ export class ReceiptCheck {
     } else {
       this.hasDiffered = true;
       const hadState = this.#lastStored > 0 || this.matched !== null;
-      const hasLost =
-        (this.hasUnconfirmedResult && receipt.proposer !== this.#init.id) || (isOverruled && hadState && isRunning());
+      const hasLost = (this.hasUnconfirmedResult && receipt.proposer !== this.#init.id) || (isOverruled && hadState);
       const lostKey = hasLost ? `${own.from}:${digest}` : null;
       this.mustResume = false;
       this.contradiction = {

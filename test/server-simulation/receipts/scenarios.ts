@@ -174,4 +174,24 @@ export const circleScenarios: Readonly<Record<string, CircleScript>> = {
     await reunite(circle);
     assert('state accepted' in circle.report.counts, 'a member has the state');
   }),
+
+  'a stopped member keeps a copy if an owner overrules her result': script({ server: 'signaling' }, async (circle) => {
+    const { ann, bo } = await meet(circle);
+    const cy = await circle.open(await circle.newUser('editor', 'x'));
+    await circle.scheduler.sleep(3000);
+    await ann.close('leaves');
+    for (const author of [bo, cy]) {
+      assert(await settle(circle), circle.describe());
+      await author.write([sensitive]);
+    }
+    // Cy's receipt arrives, but her state does not, and her next engine cannot compute it.
+    await cy.close('leaves');
+    cy.user.engine = 'y';
+    circle.hasUpdate = true;
+    await reunite(circle);
+    assert(
+      circle.results.losses.some(({ author }) => author === bo.user),
+      'Bo has lost nothing',
+    );
+  }),
 };
