@@ -1,6 +1,6 @@
 /**
- * The applications whose groups are in `b11e9923/sealed.br`. Their rules store what depends on the engine, the locale or
- * the library, so that a replay under any other run options gives another state.
+ * The applications whose groups are in `b11e9923/sealed.br`. Their rules store what depends on the engine, the locale
+ * or the library, so that a replay under any other run options gives another state.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { defineMachine, MachineDefinition, Table } from '../../src/index.ts';

@@ -1,7 +1,7 @@
 /**
  * Sends this member's receipts (C40). No result waits for one. A member sends a receipt in three cases:
  *
- * - **As an author**, after each of its results. A member that is alone keeps only the stored digest, until a link opens.
+ * - **As an author**, after each of its results. While it is alone, it keeps only the stored digest.
  * - **For an earlier visit**, whose stored digest may not have reached the log. It does so even if it cannot reproduce
  *   that state, because others may.
  * - **As a stand-in**, if the last change has had no receipt for a while, as after `due`. It does so only while another

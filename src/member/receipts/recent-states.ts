@@ -1,6 +1,6 @@
 /**
- * The states that a receipt can still name: those since the one that the last receipt names. States are immutable and share their parts,
- * so keeping one costs no copy.
+ * The states that a receipt can still name: those since the one that the last receipt names. States are immutable
+ * and share their parts, so keeping one costs no copy.
  */
 import type { Index } from '../../core/types.ts';
 import type { Receipt } from '../../machine/log/receipt.ts';

@@ -57,7 +57,8 @@ async function open(first: Applied, { stored = first.index, isSecondary = false 
   const replicas = { visible: replica, isStopped: () => false, change: (step: () => void) => step() };
   const parts = { platform: { database, clock: time.clock }, record, replicas, isOpenHere: () => false };
   const erasures = new Erasures(parts as unknown as FeatureContext, () => generation);
-  const watch = new ErasureWatch({ ...parts, erasures } as unknown as FeatureContext);
+  const replacements = { onCopied: () => undefined };
+  const watch = new ErasureWatch({ ...parts, erasures, replacements } as unknown as FeatureContext);
   watch.onReplicaCreated(replica as unknown as AnyReplica);
   watch.start();
   await time.pass(100);

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { crc32c } from '../../../src/encoding/crc32c.ts';
 import type { ApplyContext } from '../../../src/machine/machine.ts';
 import { defineMachine, type MachineOptions, type ReducerMachine } from '../../../src/machine/define/reducer.ts';
+import { isPredicting } from '../../../src/machine/environment/rules-scope.ts';
 import { firstReleaseVersion } from '../../../src/machine/releases/fingerprint.ts';
 import type { Dice } from '../../../toolkit/world/dice.ts';
 import type { Report } from '../report.ts';
@@ -124,16 +125,19 @@ export class Project {
   /** The reducer of every build. It also checks that all replicas compute the same at each log index. */
   #apply({ label, unit, hasMay }: Build, list: List, given: Command, { index, author, isDue }: ApplyContext) {
     const fail = (problem: string): void => this.#report.fail('versions', `at index ${index}, ${label} ${problem}`);
-    if (given.unit !== unit) fail(`applies a command in the unit ${given.unit}`);
-    if (hasMay !== (author !== undefined)) fail(`applies a command ${hasMay ? 'without' : 'with'} an author`);
-    if (isDue) this.#report.count('due command');
     const item = `${label}:${given.id}`;
     const state = [...list, item];
     const checksum = checksumOf(state);
+    const applied = { state, result: { length: state.length, checksum } };
+    // A sender's trial only guesses the index, and is not committed.
+    if (isPredicting()) return applied;
+    if (given.unit !== unit) fail(`applies a command in the unit ${given.unit}`);
+    if (hasMay !== (author !== undefined)) fail(`applies a command ${hasMay ? 'without' : 'with'} an author`);
+    if (isDue) this.#report.count('due command');
     const first = this.#results.get(index) ?? { item, checksum };
     this.#results.set(index, first);
     if (first.checksum !== checksum)
       fail(`reaches ${state.join(' ')}, unlike the replica that has added ${first.item}`);
-    return { state, result: { length: state.length, checksum } };
+    return applied;
   }
 }
