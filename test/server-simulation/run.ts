@@ -149,9 +149,9 @@ export function runCircle(seed: number, { plan, play: direct }: CircleScript): P
   const { scheduler, report } = circle;
   // Each replaced state causes a warning, which belongs in the story.
   const { warn } = console;
-  console.warn = (message: string) => report.tell(message.slice(0, 110));
+  Object.assign(console, { warn: (message: string) => report.tell(message.slice(0, 110)) });
   const ran = run({ seed, scheduler, report, maxEvents: maxEventsPerRun }, () => direct(circle));
-  return ran.finally(() => (console.warn = warn));
+  return ran.finally(() => Object.assign(console, { warn }));
 }
 
 function runAdoption(seed: number): Promise<RunResult> {

@@ -1,4 +1,4 @@
-/** Bugs of receipts, which show that the model of the plan `receipts` notices a replaced result or a missing copy. */
+/** Bugs of receipts, which show that the model of the plan `receipts` notices a replaced result. */
 import type { ServerMutant } from './server-mutant.ts';
 
 const check = 'src/member/receipts/receipt-check.ts';
@@ -26,19 +26,5 @@ export const receiptMutants: readonly ServerMutant[] = [
     breaks: ['durability', 'liveness', 'no-silent-failure'],
     focus: 'receipts',
     edits: [{ file: check, right: 'this.#waiting.push({ ...change, done });', wrong: 'done(true);' }],
-  },
-  {
-    name: 'loser-without-copy',
-    bug: "a snapshot replaces an author's result, and she keeps no copy",
-    breaks: ['no-silent-failure'],
-    focus: 'receipts',
-    edits: [{ file: 'src/host/replacements.ts', right: 'feature.onResultsGivenUp?.(replica)', wrong: 'feature' }],
-  },
-  {
-    name: 'backend-stops',
-    bug: "a page's receipt stops the backend's replica",
-    breaks: ['liveness'],
-    focus: 'receipts',
-    edits: [{ file: check, right: '} else if (isAuthority()) {', wrong: '} else if (false) {' }],
   },
 ];

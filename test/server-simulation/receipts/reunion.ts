@@ -61,7 +61,7 @@ async function accept(circle: Circle): Promise<void> {
   await owner.call('accept', (group) => group.acceptReplay());
 }
 
-/** Returns whether a copy in the user's browser has the state that she was shown, if her engine of that time opens it. */
+/** Returns whether a copy in the user's browser opens with the state that she was shown. */
 async function hasCopy(circle: Circle, { tab, group }: Sitting, loss: Loss): Promise<boolean> {
   const machine = circle.rules.machine(loss.engine, circle.version);
   const found = await tab.run(async () => {

@@ -194,4 +194,17 @@ export const circleScenarios: Readonly<Record<string, CircleScript>> = {
       'Bo has lost nothing',
     );
   }),
+
+  "the backend's state replaces that of an author, who keeps a copy": script(
+    { server: 'backend', isResident: true },
+    async (circle) => {
+      const { bo } = await meet(circle);
+      await circle.inBackend(async () => {
+        await bo.write([sensitive]);
+        await circle.scheduler.sleep(5000);
+      });
+      assert.equal((await reunite(circle)).at(-1), 'B2x');
+      assert.equal(circle.results.losses.length, 1);
+    },
+  ),
 };
