@@ -8,6 +8,9 @@ import type { Flotilla } from './pages/offer.ts';
 declare const flotilla: Flotilla;
 declare const course: Group<string[], string, null>;
 
+/** A threshold turns checkpoints off, as a large state does, so that each page load replays the commands. */
+const replaying = { snapshots: { threshold: 10_000 } };
+
 const everybody = ['Ann', 'Ben', 'Cem'];
 
 /** Opens the group of the page's address, or else a backup, and shows its sync status. Resolves with its state. */

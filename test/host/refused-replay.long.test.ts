@@ -19,11 +19,14 @@ const course = (limit: number, more: { version?: number; initial?: string[]; may
 
 type Course = ReturnType<typeof course>;
 
+/** A threshold turns checkpoints off, as a large state does, so that each page load replays the commands. */
+const replaying = { snapshots: { threshold: 10_000 } };
+
 const everybody = ['Ann', 'Ben', 'Cem'];
 
 async function signUp(machine: Course = course(3), members = 1) {
   const warnings = collectWarnings();
-  const cluster = await openCluster({ machine, members });
+  const cluster = await openCluster({ machine, members, ...replaying });
   onTestFinished(() => cluster.close());
   const [ann] = cluster.members;
   if (ann === undefined) throw new Error('the cluster has no member');
