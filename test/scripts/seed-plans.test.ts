@@ -11,6 +11,7 @@ test('each plan starts at the first seed of its range', () => {
     'node-hibernation': 4_270_000_000,
     mixed: 4_280_000_000,
     people: 4_290_000_000,
+    receipts: 4_293_000_000,
     adoption: 4_294_000_000,
     releases: 4_294_400_000,
     'personal-links': 4_294_900_000,

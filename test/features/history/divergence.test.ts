@@ -1,15 +1,17 @@
 /** The history protects a state that has given way to the group's. */
 import { expect, test } from 'vitest';
 import { defineMachine } from '../../../src/index.ts';
+import { unsealed } from '../../released/unsealed.ts';
 import { collectWarnings } from '../../warnings.ts';
 import { type Disk, openTabs, today, withoutOption } from './browser-tabs.ts';
-import { type Edit, notes, type Page, rules } from './notes.ts';
+import { type Edit, type Page, rules } from './notes.ts';
 
 /** Has the name and version of `notes`, but writes `friday` in capitals, which leaves the size as it is. */
-const elsewhere = defineMachine({
+const otherRules: typeof rules = {
   ...rules,
   apply: (state, edit: Edit) => rules.apply(state, edit === 'friday' ? 'FRIDAY' : edit),
-});
+};
+const elsewhere = defineMachine(otherRules);
 
 async function protectedStates(disk: Disk, { group }: Page): Promise<unknown[]> {
   await group.history.list();
@@ -20,7 +22,9 @@ async function protectedStates(disk: Disk, { group }: Page): Promise<unknown[]> 
 
 test('C32 a tab protects its frozen state, also if another tab has stored the group’s for that entry', async () => {
   collectWarnings();
-  const { cluster, disk, a, b } = await openTabs([today, today], { machines: [notes, elsewhere] });
+  // Only a vote takes a state away from a tab that has written nothing.
+  const machines = [rules, otherRules].map((each) => unsealed(defineMachine(each)));
+  const { cluster, disk, a, b } = await openTabs([today, today], { machines });
   await a.propose('tuesday');
   await cluster.advance(3000);
   await a.propose('friday');

@@ -1,4 +1,4 @@
-/** The tabs of a reader's browser. Other browsers disconnect a reader that proposes or requests a snapshot. */
+/** The tabs of a reader's browser. Other browsers disconnect a reader that proposes. */
 import { expect, test } from 'vitest';
 import { decodeInvite } from '../../../src/identity/invite.ts';
 import { defineMachine } from '../../../src/machine/define/reducer.ts';
@@ -34,7 +34,6 @@ async function open(
   const browser = new TestBrowser(tabs, 0);
   const primary = await tabs.outcome(browser.open(0).join(machine, decodeInvite(writer[primaryInvite])));
   await tabs.until(() => primary.state.length === 1, 'the primary tab to catch up');
-  // The primary tab's first comparison succeeds, so it halts at the later difference.
   await tabs.pass(1000);
   await tabs.outcome(writer.propose('y'));
   await tabs.until(() => primary.state.length === 2, 'the primary tab to follow');
@@ -75,23 +74,14 @@ test('F4 a secondary tab with full access returns to its read-only primary tab i
   await tabs.until(() => secondary.state.length === 3, 'the secondary tab to follow');
 });
 
-test("C7 a diverged secondary tab with full access loads the group's state although its primary tab cannot", async () => {
-  const { tabs, writer, primary, secondary } = await open(changed, 'invite');
-  await tabs.until(() => problemOf(primary) !== '', 'the primary tab to report the divergence');
-  await tabs.until(() => secondary.state.join() === 'x,y' && problemOf(secondary) === '', 'the repair');
-  expect(isConnected(primary, writer)).toBe(true);
-});
-
-test('C7 diverged read-only tabs report the divergence and stay connected', async () => {
-  const { tabs, writer, primary, secondary } = await open(changed, 'readOnlyInvite');
-  await tabs.until(() => problemOf(secondary).includes('has supplied'), 'the report');
-  expect(primary.status().member.halted).toMatchObject({ code: 'DIVERGED' });
+test.each<[InviteName, InviteName]>([
+  ['readOnlyInvite', 'invite'],
+  ['readOnlyInvite', 'readOnlyInvite'],
+  ['invite', 'invite'],
+])("C42 tabs that differ take the author's state and stay connected (%s, then %s)", async (first, second) => {
+  const { tabs, writer, primary, secondary } = await open(changed, second, first);
+  const isRepaired = (tab: List): boolean => tab.state.join() === 'x,y' && problemOf(tab) === '';
+  await tabs.until(() => isRepaired(primary) && isRepaired(secondary), 'the repair');
   await tabs.pass(30_000);
   expect([isConnected(primary, writer), isConnected(secondary, writer)]).toEqual([true, true]);
-});
-
-test("C7 a diverged secondary tab loads the leader's state if its primary tab has full access but has halted", async () => {
-  const { tabs, primary, secondary } = await open(changed, 'invite', 'invite');
-  await tabs.until(() => secondary.state.join() === 'x,y' && problemOf(secondary) === '', 'the repair');
-  expect(problemOf(primary)).toContain('reload the page');
 });

@@ -64,7 +64,8 @@ test('`threshold` is not staggered, even beside the longest interval', async () 
   const { watch } = await start({ threshold: 10, intervalMs: Number.MAX_SAFE_INTEGER, stagger: true });
   await watch(30 * stepMs);
   const gaps = (await watch(40 * stepMs)).flatMap(gapsOf);
-  expect(gaps).toEqual(Array.from({ length: 9 }, () => 10 * stepMs));
+  // Two of every ten entries are receipts.
+  expect(gaps).toEqual(Array.from({ length: 12 }, () => 8 * stepMs));
 });
 
 test('C7 members whose snapshots have different indexes detect a diverged state, and only that', () => {

@@ -9,6 +9,7 @@ function start(snapshotIndex: number | null, startIndex: number, firstStored: nu
     raft: { snapshot, startIndex, ticks: 0, compactWholly: () => steps.push('compact') },
     storage: { retention: { notBefore: 0 }, hasDataThrough: (index: number) => firstStored <= index },
     machine: { erasedAt: 10 },
+    replayedLog: { discardThrough: 0 },
     copies: { requireAfter: vi.fn(), aheadOfFeeds: null as typeof snapshot },
     take: () => steps.push('snapshot'),
     forgetCommands: () => steps.push('forget'),
