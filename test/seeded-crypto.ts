@@ -1,7 +1,11 @@
 /**
  * Draws keys and random values from a seed, between `seedCrypto` and `releaseCrypto`, for tests in virtual time
  * (`host/tabs.ts`). `setup.ts` releases it after each test. Code outside the run's turns gets real randomness.
+ *
+ * In any run's turns, also those of `flotilla/testing`, hashes and repeated imports of a key take a cheaper way to the
+ * same result. The search for one personal link needs about 2,000 hashes and 1,000 imports.
  */
+import { hash } from 'node:crypto';
 import { isInTurn, nextTurn, orderCrypto, stopOrderingCrypto } from '../toolkit/testing/virtual/cryptography.ts';
 import { ed25519Point, p256Point } from './server-simulation/world/instant-crypto.ts';
 import { Dice } from '../toolkit/world/dice.ts';
@@ -9,6 +13,8 @@ import { Dice } from '../toolkit/world/dice.ts';
 const { subtle } = crypto;
 const realGenerateKey = subtle.generateKey.bind(subtle);
 const realDeriveBits = subtle.deriveBits.bind(subtle);
+const realDigest = subtle.digest.bind(subtle);
+const realImportKey = subtle.importKey.bind(subtle);
 const realRandomValues = crypto.getRandomValues.bind(crypto);
 const realRandom = Math.random;
 
@@ -53,6 +59,31 @@ async function deriveOnce(algorithm: Pbkdf2Params, key: CryptoKey, length: numbe
   return structuredClone(await bits);
 }
 
+/** Does what `digest` does for SHA-256, without the thread pool, which costs several times as much as the hash. */
+const hashHere = (bytes: Uint8Array): Promise<ArrayBuffer> =>
+  Promise.resolve(Uint8Array.from(hash('sha256', bytes, 'buffer')).buffer);
+
+type Import = [
+  format: 'pkcs8',
+  bytes: Uint8Array<ArrayBuffer>,
+  algorithm: string,
+  isExtractable: boolean,
+  usages: KeyUsage[],
+];
+
+const imported = new Map<string, Promise<CryptoKey>>();
+const maxImported = 20_000;
+
+/** Does what `importKey` does, but only once for each input: tests with the same seed try the same keys. */
+function importOnce(...given: Import): Promise<CryptoKey> {
+  const [, bytes, algorithm, isExtractable, usages] = given;
+  const id = `${text(bytes)} ${algorithm} ${isExtractable} ${usages.join()}`;
+  if (imported.size >= maxImported) imported.clear();
+  const key = imported.get(id) ?? realImportKey(...given);
+  imported.set(id, key);
+  return key;
+}
+
 /** Starts a reproducible run. Await `releaseCrypto` first if an earlier run may still have calls pending. */
 export function seedCrypto(seed: number): void {
   seeded = { bytes: new Dice(seed, 1), fractions: new Dice(seed, 2) };
@@ -77,6 +108,14 @@ replace(subtle, 'generateKey', (...given: [string | EcKeyGenParams, boolean, Key
 // Virtual time stands still during a call, so a run cannot tell how long a derivation takes.
 replace(subtle, 'deriveBits', (...given: [Pbkdf2Params, CryptoKey, number]) =>
   seeded !== null && isInTurn() && given[0].name === 'PBKDF2' ? deriveOnce(...given) : realDeriveBits(...given),
+);
+replace(subtle, 'digest', (algorithm: AlgorithmIdentifier, bytes: BufferSource) =>
+  isInTurn() && algorithm === 'SHA-256' && bytes instanceof Uint8Array ? hashHere(bytes) : realDigest(algorithm, bytes),
+);
+replace(subtle, 'importKey', (...given: Parameters<typeof realImportKey>) =>
+  isInTurn() && given[0] === 'pkcs8' && given[1] instanceof Uint8Array && given[2] === 'Ed25519'
+    ? importOnce(...(given as Import))
+    : realImportKey(...given),
 );
 replace(crypto, 'getRandomValues', (array: ArrayBufferView<ArrayBuffer>) => {
   if (seeded === null || !isInTurn()) return realRandomValues(array);
