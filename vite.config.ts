@@ -28,9 +28,6 @@ const inDemo = (path: string): string => at(`demo/${path}`);
 /** Pages beside the first one, each in a folder of its own. */
 const applications = ['live-example', 'lab', 'lecture', 'live', 'remote', 'examples', 'board', 'booking', 'chat'];
 
-/** Keeps the transformed modules of the short tests on disk, by their content, for the next run. */
-const cached = { fsModuleCache: true };
-
 const shuffleSeed = process.env.SHUFFLE_SEED;
 
 const config: ViteUserConfig = defineConfig({
@@ -85,6 +82,8 @@ const config: ViteUserConfig = defineConfig({
       { name: 'mutant', description: 'Tests a checker with an injected bug, at a pinned seed.' },
       { name: 'full', description: 'A slow test that `npm test` and the gate leave to the full tier.' },
     ],
+    // Keeps the transformed modules on disk, by their content, for the next run.
+    fsModuleCache: true,
     setupFiles: ['test/setup.ts'],
     globalSetup: ['test/compiled-command.ts'],
     // Files share a process, which has loaded and compiled the library once. Those of `calls` have one each: they
@@ -97,10 +96,9 @@ const config: ViteUserConfig = defineConfig({
           include: ['test/!(calls)/**/*.test.ts', 'test/*.test.ts'],
           exclude: ['**/*.{long,real}.test.ts'],
           isolate: false,
-          ...cached,
         },
       },
-      { extends: true, test: { name: 'page', include: ['test/calls/**/*.test.ts'], ...cached } },
+      { extends: true, test: { name: 'page', include: ['test/calls/**/*.test.ts'] } },
       // Slow tests that do not depend on real time, and are therefore never retried.
       {
         extends: true,
