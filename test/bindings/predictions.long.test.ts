@@ -9,6 +9,7 @@ import * as react from '../../src/react/index.ts';
 import * as svelte from '../../src/svelte/index.ts';
 import * as vue from '../../src/vue/index.ts';
 import { openCluster } from '../../toolkit/testing/index.ts';
+import { someOf } from '../cases.ts';
 
 const seats = defineMachine({
   name: 'seats',
@@ -75,7 +76,7 @@ test("without pending commands, other users' commands leave the list as it is", 
 });
 
 describe.each([0, 3])('with a minimum durability of %i', (minDurableCopies) => {
-  test.each([1, 2])('a subscriber always has the results of `group.predict` (seed %i)', async (seed) => {
+  test.each(someOf([1, 2]))('a subscriber always has the results of `group.predict` (seed %i)', async (seed) => {
     const random = seededRandom(seed);
     const cluster = await openCluster({ machine: seats, seed, outbox: true, minDurableCopies });
     const anyMember = () => cluster.members[random.below(3)] ?? expect.unreachable();

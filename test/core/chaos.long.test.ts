@@ -1,6 +1,7 @@
 /** Continues the random schedules of `chaos.test.ts`, and shows that they detect and report broken rules. */
 import { expect, test } from 'vitest';
 import { standardOfferRules as standard } from '../../src/core/offer-rules.ts';
+import { someOf } from '../cases.ts';
 import { firstSeeds, mutantTest, PinnedSeeds } from '../pinned-seeds.ts';
 import { expectSafeSchedules, usualCount } from './chaos/expect-safe-schedules.ts';
 import { explain, playSeed } from './chaos/play-seed.ts';
@@ -15,7 +16,7 @@ const staleRead = /a stale read/;
 const offersUnstored: Broken = { offerRules: { offeredIndex: ({ lastSent }) => lastSent } };
 
 // Some safety bugs show only once in about 2,000 schedules.
-test.each([0, 1, 2, 3, 4].map((batch) => usualCount + 1 + 1000 * batch))(
+test.each(someOf([0, 1, 2, 3, 4]).map((batch) => usualCount + 1 + 1000 * batch))(
   'the group stays safe on 1,000 random schedules from seed %i',
   (first) => expectSafeSchedules(first, 1000),
 );

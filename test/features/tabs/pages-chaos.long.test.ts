@@ -6,6 +6,7 @@ import { expect, test } from 'vitest';
 import { seededRandom } from '../../../src/core/random.ts';
 import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { type Fault, openCluster, RaftError, type VirtualCluster } from '../../../toolkit/testing/index.ts';
+import { someOf } from '../../cases.ts';
 
 const list = defineMachine({
   name: 'list',
@@ -127,7 +128,7 @@ test.each<[string, number, number, readonly number[]]>([
   '%s: under random faults no page’s state rolls back, and each persisted command is applied exactly once',
   async (...row) => {
     const [, members, tabs, seeds] = row;
-    for (const seed of seeds) {
+    for (const seed of someOf(seeds)) {
       await live(seed, members, tabs).catch((cause: unknown) => {
         throw new Error(`seed ${seed}`, { cause });
       });

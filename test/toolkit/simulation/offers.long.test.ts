@@ -9,6 +9,7 @@ import { newestDecisions } from '../../../toolkit/trace/explanations.ts';
 import { Recording } from '../../../toolkit/trace/recording.ts';
 import { type EventRecord, eventRecord } from '../../../toolkit/trace/records.ts';
 import { TraceSafety } from '../../../toolkit/trace/safety.ts';
+import { someOf } from '../../cases.ts';
 import { firstSeeds } from '../../pinned-seeds.ts';
 import { loggedRun } from '../trace/logged-run.ts';
 import { reportOn } from '../trace/read-traces.ts';
@@ -27,7 +28,7 @@ test('R28 a run in which nobody asks has the events of a run without offers', ()
   expect(runPlan(drawPlan(1, { ...short, offers })).hash).not.toBe(hash);
 });
 
-test.each([1, 2, 3])('D15 R28 an early commit is acknowledged only on enough disks (seed %i)', (seed) => {
+test.each(someOf([1, 2, 3]))('D15 R28 an early commit is acknowledged only on enough disks (seed %i)', (seed) => {
   const plan = drawPlan(seed, { members: 3, chaosMs: 15_000, minimumDurability: true, offers });
   const { violation, earlyCommits } = runPlan(plan);
   expect(violation).toBeNull();

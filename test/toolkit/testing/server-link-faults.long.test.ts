@@ -77,7 +77,7 @@ test('the targeted leader changes reach the server, and the option changes nothi
   expect(hosted + direct).not.toContain('could not matter');
 });
 
-test('with `false`, a run names the faults that could not matter', async () => {
+test('with `false`, a run names the faults that could not matter', fullTier, async () => {
   const warnings = collectWarnings();
   const { group } = await open({ server: true, serverLinkFaults: false });
   const printed: string[] = [];
