@@ -1,6 +1,7 @@
 /** Three users of a created project keep every card through an upgrade beside a halted tab, and a rollback. */
-import type { Page } from 'playwright/test';
+import type { Browser, Page, TestInfo } from 'playwright/test';
 import { test } from './deployed-fixtures.ts';
+import { DeployedStarter } from './deployed-starter.ts';
 import { expect } from './fixtures.ts';
 import { add, button, cards, linkOf, region, status, storedCopies } from './starter.ts';
 
@@ -97,15 +98,19 @@ test('three users keep every card through an upgrade with an old tab, and a roll
   });
 });
 
-test('a copy that a rollback has made unreadable is kept, and offered after the next deployment', async ({
-  site,
-  browser,
-}, info) => {
-  site.write('src/network.ts', site.read('src/network.ts').replace(/iceServers: .*/, 'iceServers: [],'));
-  await site.deploy();
+/** A site that has its first build, and the deployments that follow. The upgrade raises a column's limit to 5. */
+interface Deployments {
+  readonly start: string;
+  readonly upgrade: () => Promise<void>;
+  readonly rollBack: () => Promise<void>;
+  readonly redeploy: () => Promise<void>;
+}
+
+async function expectToKeepCopy(browser: Browser, info: TestInfo, deployments: Deployments): Promise<void> {
+  const { start, upgrade, rollBack, redeploy } = deployments;
   await using ann = await browser.newPage();
   await using ben = await browser.newPage();
-  await ann.goto(site.address);
+  await ann.goto(start);
   await button(ann, 'New board').click();
   await ben.goto(await linkOf(ann));
   const address = ann.url();
@@ -114,14 +119,13 @@ test('a copy that a rollback has made unreadable is kept, and offered after the 
   // The old code can read the copy up to this card. Offering only that would delete the rest.
   await save(ann, 'Map');
 
-  site.edit('src/board.ts', 'limit: 3', 'limit: 5');
-  await site.deploy();
+  await upgrade();
   await ann.reload();
   await hasNewLimit(ann);
   await save(ann, 'Passport');
   await leave(ann);
 
-  await site.rollBack();
+  await rollBack();
   await ben.goto(address);
   await button(ben, /Continue without/).click();
   await button(ben, 'Continue, and accept the loss').click();
@@ -132,7 +136,7 @@ test('a copy that a rollback has made unreadable is kept, and offered after the 
   await expect(region(ann, 'Lost changes')).toContainText('need another version');
   await ann.screenshot({ path: info.outputPath('kept-copy.png') });
 
-  await site.deploy();
+  await redeploy();
   for (const page of [ann, ben]) await page.reload();
   await hasNewLimit(ann);
   await expect(ann.getByRole('checkbox', { name: 'Passport' })).toBeChecked();
@@ -140,4 +144,32 @@ test('a copy that a rollback has made unreadable is kept, and offered after the 
   await button(ann, 'Add to the board').click();
   await allSee([ann, ben], ['Tent', 'Map', 'Passport', 'Boots']);
   await expect.poll(() => storedCopies(ann)).toBe(0);
+}
+
+const keptCopy = 'a copy that a rollback has made unreadable is kept, and offered after the next deployment';
+
+test(keptCopy, async ({ browser }, info) => {
+  const starter = new DeployedStarter(true);
+  try {
+    await starter.deploy('first');
+    const upgrade = (): Promise<void> => starter.deploy('second');
+    const rollBack = (): Promise<void> => starter.deploy('first');
+    await expectToKeepCopy(browser, info, { start: starter.url, upgrade, rollBack, redeploy: upgrade });
+  } finally {
+    await starter.close();
+  }
+});
+
+test(`${keptCopy}, in a created project under Wrangler @long`, async ({ site, browser }, info) => {
+  site.write('src/network.ts', site.read('src/network.ts').replace(/iceServers: .*/, 'iceServers: [],'));
+  await site.deploy();
+  await expectToKeepCopy(browser, info, {
+    start: site.address,
+    upgrade() {
+      site.edit('src/board.ts', 'limit: 3', 'limit: 5');
+      return site.deploy();
+    },
+    rollBack: () => site.rollBack(),
+    redeploy: () => site.deploy(),
+  });
 });
