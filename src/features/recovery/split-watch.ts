@@ -67,8 +67,10 @@ export class SplitWatch implements GroupFeature {
   /** Whether a server is linked, or was noted on our side during this split. */
   get hasServer(): boolean {
     const { current } = this.#generations;
+    // A browser that has rejected a recovery is fixed too, and this host may have joined its side since.
     return this.#withServers(this.#rivals).some(
-      ({ isFixed, generation }) => isFixed && relationOf(current, generation) === 'same',
+      ({ isFixed, rejected, generation }) =>
+        isFixed && rejected === undefined && relationOf(current, generation) === 'same',
     );
   }
 
