@@ -133,6 +133,14 @@ describe('C40 receipts', () => {
     expect(receiptsOf(ben).slice(before)).toEqual(['author']);
   });
 
+  test('do not count as a change', async () => {
+    const { cluster, ann, ben } = await meet('xxx');
+    await ann.propose('a');
+    const { changedAt } = ann.group;
+    await cluster.advance(60_000);
+    expect([ann.group.changedAt, ben.group.changedAt]).toEqual([changedAt, changedAt]);
+  });
+
   test('come from a stand-in after a scheduled command', async () => {
     const due = (state: string[]) => (state.at(-1) === 'timer' ? { at: 0, command: 'due?' } : null);
     const { cluster, ann, views } = await meet('xyx', { due });
