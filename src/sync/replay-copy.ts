@@ -6,8 +6,10 @@ import { proposalIn } from '../machine/log/command-ids.ts';
 import { isCommand } from '../machine/log/log-command.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import { ReplicatedMachine } from '../machine/replicated-machine.ts';
+import { loggedReceiptIn } from '../member/receipts/receipt-log.ts';
 import { ReplayCheck } from '../member/snapshots/replay-check.ts';
 import type { GroupRecord } from '../storage/database.ts';
+import type { StoredDigest } from '../storage/storage.ts';
 
 /**
  * - `same`: a snapshot or the member's digest covers every lost command.
@@ -36,7 +38,7 @@ export function replayCopy(
   const { entries, snapshot } = log;
   const restored = snapshot?.index ?? 0;
   const machine = new ReplicatedMachine(definition, undefined, verified?.newPolicy());
-  const inherited = copy.replaced?.digest;
+  const inherited = inheritedDigest(copy, entries);
   // The copy's own digest can only show a difference: its first replay may already have been wrong.
   const slot = { digest: inherited ?? (verified?.isRepaired === true ? null : log.digest) };
   const persistent = { entries, snapshot };
@@ -77,12 +79,22 @@ export function replayCopy(
   return { state, fidelity: replayed > covered ? 'unchecked' : 'same' };
 }
 
+/** Returns the digest of the state that the copy's member had. It stores none for a state that has a receipt. */
+function inheritedDigest({ replaced }: GroupRecord, entries: readonly Entry[]): StoredDigest | undefined {
+  // A copy with a cause may contradict its receipts.
+  if (replaced === undefined || replaced.cause !== undefined) return replaced?.digest;
+  const receipt = loggedReceiptIn(entries.findLast((entry) => loggedReceiptIn(entry) !== null));
+  if (receipt === null || receipt.index <= (replaced.digest?.index ?? 0)) return replaced.digest;
+  const { time, form, digest } = receipt;
+  return { index: lastCommandThrough(receipt.index, entries), time, form, digest, substitute: 0 };
+}
+
 function hasCommand(entry: Entry): boolean {
   const proposal = proposalIn(entry);
   return proposal !== null && isCommand(proposal.payload);
 }
 
-/** Returns the index of the last command that a snapshot may include. */
+/** Returns the index of the last command that a snapshot or a receipt may include. */
 function lastCommandThrough(snapshot: Index, entries: readonly Entry[]): Index {
   const last = entries.findLast(({ index, kind }) => index <= snapshot && kind === 'command');
   return last?.index ?? Math.min(snapshot, (entries[0]?.index ?? Infinity) - 1);

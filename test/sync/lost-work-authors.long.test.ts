@@ -32,9 +32,14 @@ const add = 'Add to the list';
 const addAsMine = 'Add to the list as mine';
 const cysName = '<b>Cy</b>';
 
+type Preparation = (creator: User, cy: User, world: SplitWorld) => Promise<void>;
+
+/** A threshold turns checkpoints off, so that a copy's state comes from a replay. */
+const replaying = { snapshots: { threshold: 10_000 } };
+
 /** The creator writes `mine` and `last`, and Cy `hers`. Ann continues without these, and the creator steps down. */
-async function dropped(machine = withRoles, prepare?: (creator: User, cy: User, world: SplitWorld) => Promise<void>) {
-  const world = new SplitWorld({ machine, Database: DiskDatabase });
+async function dropped(machine = withRoles, prepare?: Preparation, options = {}) {
+  const world = new SplitWorld({ machine, Database: DiskDatabase, options });
   const { tabs } = world;
   const [creator = expect.fail(), ann = expect.fail()] = await world.meet(['ann'], async ([owner, user]) => {
     if (owner && user?.group.me) await tabs.outcome(owner.group.users.setRole(user.group.me.id, 'owner'));
@@ -176,7 +181,7 @@ test.each([
 });
 
 test('P47 an edited reducer is reported at every visit, and the commands are offered instead of the state', async () => {
-  const { tabs, creator, visit, copies } = await dropped(plain);
+  const { tabs, creator, visit, copies } = await dropped(plain, undefined, replaying);
   const edited = defineMachine({
     ...rules,
     apply: (state: string[], item: string) => ({
@@ -193,14 +198,12 @@ test('P47 an edited reducer is reported at every visit, and the commands are off
   const view = await visit({ lostChanges }, edited);
   expect([labelsOf(view), view.state]).toEqual([[['last', 'mine', 'hers']], 'unsaved']);
   await view.press(add, 'last', 'mine', 'hers');
-  // The edited reducer ignores the added commands, and Ann's applies them, so this page's state is replaced too (C32).
-  expect([(await copies()).length, view.buttons]).toEqual([1, ['Dismiss', 'Discard']]);
-  expect(view.text).toContain('looked different here');
+  expect([(await copies()).length, view.buttons]).toEqual([1, ['Discard']]);
   expect(view.text).toContain('reads differently');
 });
 
 test('a copy without a digest is never called empty, and stays if the reducer now rejects a command', async () => {
-  const { visit, copies, edit } = await dropped(plain);
+  const { visit, copies, edit } = await dropped(plain, undefined, replaying);
   expect((await visit({ lostChanges: () => [] })).text).toContain('nothing in it to add');
   await edit(asReleased);
   const unchecked = await visit({ lostChanges: () => [] });
@@ -213,7 +216,7 @@ test('a copy without a digest is never called empty, and stays if the reducer no
 });
 
 test("signatures that do not verify are reported, and their commands are not taken as the user's own", async () => {
-  const { visit, edit } = await dropped();
+  const { visit, edit } = await dropped(withRoles, undefined, replaying);
   await visit();
   await edit((copy) => ({ ...asReleased(copy), generation: [{ id: copy.group, index: 0, term: 0 }] }));
   const view = await visit({ lostChanges });
