@@ -134,23 +134,25 @@ describe('C36 a page whose rules do not reproduce its sealed state', () => {
     }
   });
 
-  test('admits no newcomer, whose replay with the same rules would become the state of the group', async () => {
+  test('C42 stops a newcomer with the same rules too, whose replay must not become the state of the group', async () => {
     const { cluster, ann, deploy } = await signUp();
     await deploy(course(2));
-    await expect(cluster.join({ machine: course(2) })).rejects.toThrow('b has joined');
+    const newcomer = await cluster.join({ machine: course(2) });
+    await cluster.advance(30_000);
+    expect([view(ann)[0], view(newcomer)[0]]).toEqual(['DIVERGED', 'DIVERGED']);
     await deploy(course(3));
     expect(view(ann)).toEqual([undefined, everybody]);
     await deploy(course(3), cluster.members[1]);
     expect(cluster.members.map(view)).toEqual(Array(2).fill([undefined, everybody]));
   });
 
-  test('does not take the state of a member that has continued with the same wrong rules', async () => {
+  test('C44 continues with a member that has accepted the same state', async () => {
     const { cluster, ann, deploy } = await signUp(course(3), 3);
     for (const page of cluster.members) await page.crash();
     for (const page of cluster.members) await deploy(course(2), page);
     await cluster.wait(ann.group.acceptReplay());
     await cluster.advance(120_000);
-    expect(cluster.members.map((page) => view(page)[0])).toEqual([undefined, 'DIVERGED', 'DIVERGED']);
+    expect(cluster.members.map(view)).toEqual(Array(3).fill([undefined, ['Ann', 'Ben']]));
   });
 
   test('stays halted beside other halted pages, until one of them has the right rules', async () => {

@@ -1,8 +1,9 @@
-/** P42: each deployment that docs/guides/manual-versions.md allows, in pages and in a backend. */
+/** P42: each deployment that a group without strict rules allows, in pages and in a backend. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type ApplyContext, defineMachine, type MachineDefinition } from '../../src/index.ts';
 import { openCluster } from '../../toolkit/testing/index.ts';
 import { cases, someOf } from '../cases.ts';
+import { lenient } from '../released/lenient.ts';
 
 type List = MachineDefinition<string[], string, null>;
 
@@ -16,7 +17,7 @@ function machineWith(versions: readonly number[], mayFrom: number): List {
   const version = versions.at(-1) ?? 1;
   const previous = versions.length > 1 && { previous: machineWith(versions.slice(0, -1), mayFrom) };
   const options = { name: 'list', version, initial: [] as string[], apply, ...previous };
-  return version >= mayFrom ? defineMachine({ ...options, may: 'editor' }) : defineMachine(options);
+  return lenient(version >= mayFrom ? defineMachine({ ...options, may: 'editor' }) : defineMachine(options));
 }
 
 /** The versions that each deployment after version 1 includes. The group upgrades after each. */

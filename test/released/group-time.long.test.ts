@@ -47,6 +47,8 @@ test.each(mixedPairs)(
       tabs.opened(openHost(tabs, number, builds[name]).join(machineOf(name), invite, options));
     const follower = await join(1, ofFollower);
     await tabs.outcome(follower.propose(null), 1);
+    // The follower measures from its receipt, which is the last entry.
+    await tabs.pass(2000);
     host.close();
     await tabs.pass(60_000);
 

@@ -24,10 +24,11 @@ const closedOn = (days: readonly string[]): Rules =>
     apply: (state: string[], day: string) => ({ state: days.includes(day) ? state : [...state, day], result: 0 }),
   });
 
-const berlin = closedOn(['friday']);
-const losAngeles = closedOn([]);
+/** Unsealed groups vote on the state. `receipt-stop.long.test.ts` has the notices of receipts. */
+const berlin = unsealed(closedOn(['friday']));
+const losAngeles = unsealed(closedOn([]));
 /** In a sealed group, a page halts at a replay that differs. */
-const open = { berlin: unsealed(closedOn(['friday'])), losAngeles: unsealed(closedOn([])) };
+const sealed = { berlin: closedOn(['friday']), losAngeles: closedOn([]) };
 const replaced = 'looked different here';
 const replayed = 'differs from what was saved';
 const saved = 'All changes are saved';
@@ -144,7 +145,7 @@ describe('C32 a state that gives way to the group’s', () => {
     const club = await Club.start();
     const closedDays: string[] = [];
     const primary = await club.open();
-    const diverging = await club.open(closedOn(closedDays));
+    const diverging = await club.open(unsealed(closedOn(closedDays)));
     withholdSnapshots();
     // A variable of the module misleads only this tab, and only once, so that its replay of the store is right.
     closedDays.push('monday');
@@ -241,10 +242,10 @@ describe('C32 a state that gives way to the group’s', () => {
   });
 
   test('is reported again the next time, although a tab that has missed it dismisses the first', async () => {
-    const club = await Club.start(undefined, open.berlin);
-    const view = club.track(await club.open(open.berlin));
+    const club = await Club.start();
+    const view = club.track(await club.open(berlin));
     await club.book('friday');
-    const second = await club.open(open.losAngeles);
+    const second = await club.open(losAngeles);
     club.track(second);
     await view.shows(replaced);
     club.pages.losesBroadcasts = true;
@@ -261,10 +262,10 @@ describe('C19 a replay that differs', () => {
   test('is reported across reloads until it is dismissed, and again each time that it recurs', async () => {
     const club = await Club.start();
     const host = club.browser.open(0);
-    let bo = await club.tabs.opened(host.create(open.berlin, null));
+    let bo = await club.tabs.opened(host.create(berlin, null));
     club.ann = bo;
     await club.book('friday');
-    for (const rules of [open.losAngeles, open.berlin, open.losAngeles]) {
+    for (const rules of [losAngeles, berlin, losAngeles]) {
       bo = await club.reload(await club.reload(bo, rules), rules);
       expect(bo.status().member.replayDifference).toBeUndefined();
       const view = club.track(bo);
@@ -276,15 +277,15 @@ describe('C19 a replay that differs', () => {
   });
 
   test('stays dismissed if the next page load finds the same difference', async () => {
-    const club = await Club.start(undefined, open.berlin);
-    const before = await club.open(open.berlin);
+    const club = await Club.start();
+    const before = await club.open(berlin);
     await club.book('friday');
     club.ann.close();
-    const first = await club.reload(before, open.losAngeles);
+    const first = await club.reload(before, losAngeles);
     const view = club.track(first);
     await view.shows(replayed);
     await view.press('Dismiss');
-    const second = await club.reload(first, open.losAngeles);
+    const second = await club.reload(first, losAngeles);
     expect(second.status().member.replayDifference).toBeDefined();
     expect(await club.lineOf(second)).not.toContain(replayed);
   });
@@ -321,11 +322,11 @@ describe('C36 a refused replay', () => {
   /** Bo's browser is alone in its group, and has two tabs with other rules than it has saved with. */
   async function haltedTabs() {
     const club = await Club.start();
-    club.ann = await club.tabs.opened(club.browser.open(0).create(losAngeles, null));
+    club.ann = await club.tabs.opened(club.browser.open(0).create(sealed.losAngeles, null));
     await club.book('tuesday');
     await club.book('friday');
-    const first = await club.reload(club.ann, berlin);
-    return { club, first, second: await club.open(berlin) };
+    const first = await club.reload(club.ann, sealed.berlin);
+    return { club, first, second: await club.open(sealed.berlin) };
   }
 
   test.each(['first', 'second'] as const)('halts all tabs, and ends when the %s continues', async (chooser) => {
@@ -348,7 +349,7 @@ describe('C36 a refused replay', () => {
     await club.tabs.outcome(first.acceptReplay());
     const [copy] = await club.tabs.outcome(second.listCopies());
     const record = (await club.browser.database.group(copy?.id ?? first.id)) ?? expect.fail();
-    const opened = await club.tabs.outcome(club.browser.open(9).open(losAngeles, record));
+    const opened = await club.tabs.outcome(club.browser.open(9).open(sealed.losAngeles, record));
     expect([opened.id === first.id, haltOf(opened), opened.state]).toEqual([false, undefined, ['tuesday', 'friday']]);
   });
 

@@ -107,7 +107,7 @@ test('a split is a problem on both sides, until one dismisses it and the other j
 });
 
 test.each([
-  ['a sealed', list, 'reads your saved list differently', 'blocked'],
+  ['a sealed', list, 'Continue anyway', 'blocked'],
   ['an unsealed', unsealed(defineMachine(rules)), 'differs from what was saved', 'problem'],
 ])(
   'a replay that differs in %s group is shown in every tab, also in a later one',
@@ -117,8 +117,8 @@ test.each([
     const browser = new TestBrowser(tabs, 0);
     browser.database.durability = 'strict';
     const first = await tabs.opened(browser.open(0).create(original, null));
+    // The page closes before its checkpoint, so the next one replays the command.
     await tabs.outcome(first.propose('milk'));
-    await tabs.pass(5000);
     first.close();
     const edited = defineMachine({ ...rules, apply: (state, item: string) => rules.apply(state, item.toUpperCase()) });
     const pages = new VirtualPages();

@@ -34,7 +34,9 @@ const boardWith = (command: z.ZodType<{ id: string }>) =>
 test.each([false, true])('copies the cards that a field with a default has emptied (server: %s)', async (server) => {
   const warn = vi.spyOn(console, 'warn').mockReturnValue();
   const original = boardWith(schema);
-  const cluster = await openCluster({ machine: original, members: 2, hosted: server });
+  // A threshold turns checkpoints off, so the edited rules run the stored commands.
+  const snapshots = { threshold: 10_000 };
+  const cluster = await openCluster({ machine: original, members: 2, hosted: server, snapshots });
   const [ann, ben] = cluster.members;
   assert(ann && ben);
   for (const id of ['pack', 'cook']) await ann.propose({ id });

@@ -103,7 +103,7 @@ describe('P2 when Web Crypto throws while verifying a command, the member', () =
   });
 
   test('stops with advice to reload if the failure persists, and applies the command after reopening', async () => {
-    const { browsers, first, second, check } = await group(5);
+    const { browsers, first, second, check } = await group(100);
     await browsers.until(() => stopReasonOf(second) !== null, 'the end');
     expect(stopReasonOf(second)).toMatchObject({
       code: 'NOT_SUPPORTED',

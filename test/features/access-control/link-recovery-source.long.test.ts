@@ -37,8 +37,9 @@ describe('P48 the recovery asks again', () => {
     const end = lastIndexAt(di);
     di.close();
     for (const device of [ann, ben, cy]) await device.open();
+    // Ben's receipt becomes the last entry.
     do await ben.say('committed');
-    while (lastIndexAt(ben) < end);
+    while (lastIndexAt(ben) < end - 1);
     await club.leave(ann, ben, cy);
     expect(lastIndexAt(ben)).toBe(end);
 

@@ -1,6 +1,7 @@
 /** Whole groups whose pages are deployed with edits, forks and rollbacks, in virtual time. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
+import { contextOf } from '../../../src/host/feature-context.ts';
 import { earlierCommands } from '../../../toolkit/devtools/earlier-commands.ts';
 import { openCluster, type VirtualCluster, type VirtualMember } from '../../../toolkit/testing/index.ts';
 import { someOf } from '../../cases.ts';
@@ -146,7 +147,7 @@ describe('C27 a newer tab gets the store back each time that an outdated tab has
     expect(cluster.members.filter((tab) => isPrimary(tab)).length).toBe(primaries + 1);
     await frozen.undo();
   }
-  const isPrimary = ({ group }: Page): boolean => group.members.list.some(({ id }) => id === group.memberId);
+  const isPrimary = ({ group }: Page): boolean => contextOf(group).replicas.isPrimary();
   const handwritten = plain('0');
   const { root, a } = fork();
 

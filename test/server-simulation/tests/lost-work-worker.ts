@@ -226,7 +226,8 @@ async function repeatedRollbacks(site: Site, computer: Computer, isOld: boolean)
   await returnTo(tuesday, ['Monday', 'Wednesday'], 'Thursday');
   assert.deepEqual(labelsOf(await site.offers(computer, 'ann')), [['Wednesday']]);
   const [compared] = await site.offers(computer, 'ann', { lostChanges });
-  assert.deepEqual([compared?.labels, compared?.text.includes('cannot check')], [['Wednesday'], isOld]);
+  // The copy's checkpoint covers that command, even without a digest.
+  assert.deepEqual([compared?.labels, compared?.text.includes('cannot check')], [['Wednesday'], false]);
   await returnTo(wednesday, ['Monday', ...days('Tuesday', 12), 'Thursday'], 'Friday');
   await returnTo(monday, ['Monday', 'Wednesday', 'Friday'], 'Saturday');
 }

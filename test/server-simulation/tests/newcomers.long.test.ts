@@ -30,22 +30,28 @@ test.each<NewcomerRun>([
   expect(await play(run)).toMatchObject(hidden);
 });
 
-test('K25 a newcomer gets the log if the page does not answer within an election timeout', async () => {
+test('K25 a newcomer waits only an election timeout for a page that does not answer', async () => {
   const { hasText, joinMs } = await play({ page: 'freezes' });
-  expect(hasText).toBe(true);
+  expect(hasText).toBe(false);
   expect(joinMs).toBeLessThan(3000);
 });
 
-test.each<NewcomerRun>([{ page: 'leaves later' }, { page: 'leaves later', hasAccessControl: true }])(
-  'K26 after a quiet spell, a newcomer gets the state from the server alone: %j',
-  async (run) => {
-    expect(await play(run)).toMatchObject(hidden);
-  },
-);
+test.each<NewcomerRun>([
+  { page: 'leaves later' },
+  { page: 'leaves later', hasAccessControl: true },
+  { page: 'leaves at once' },
+])('K26 K27 a newcomer gets the state from the server alone: %j', async (run) => {
+  expect(await play(run)).toMatchObject({ hasText: false, hasResult: false, serverLog: 'whole' });
+});
+
+test('K28 a newcomer discards the log that it has had to run', async () => {
+  expect(await play({ page: 'leaves later', stateBytes: 130_000 })).toMatchObject({
+    hasText: false,
+    serverLog: 'whole',
+  });
+});
 
 test.each<NewcomerRun>([
-  { page: 'leaves at once' },
-  { page: 'leaves later', stateBytes: 130_000 },
   { page: 'leaves later', ...listing },
   { page: 'stays', ...listing },
 ])('K26 a newcomer gets the log: %j', async (run) => {

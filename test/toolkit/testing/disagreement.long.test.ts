@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { defineMachine, Table } from '../../../src/index.ts';
 import { openCluster } from '../../../toolkit/testing/index.ts';
+import { unsealed } from '../../released/unsealed.ts';
 import { threeOf } from './members.ts';
 
 /** Returns a machine whose rows hold a value that its module has computed. */
@@ -12,12 +13,12 @@ const storing = (outside: unknown) =>
     apply: ({ rounds }, id: string) => ({ state: { rounds: rounds.set(id, { endsAt: outside }) }, result: null }),
   });
 
-/** Opens three members, each of which stores its own value. */
+/** Opens three members, each of which stores its own value. In a sealed group, they would take the author's. */
 async function openStoring(ofA: unknown, ofB: unknown, ofC: unknown) {
-  const group = await openCluster({ machine: storing(ofA) });
+  const group = await openCluster({ machine: unsealed(storing(ofA)) });
   const [, b, c] = threeOf(group);
-  await b.reload({ machine: storing(ofB) });
-  await c.reload({ machine: storing(ofC) });
+  await b.reload({ machine: unsealed(storing(ofB)) });
+  await c.reload({ machine: unsealed(storing(ofC)) });
   return group;
 }
 
