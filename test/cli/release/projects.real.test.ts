@@ -191,7 +191,10 @@ test.each([
   });
   const install = (...args: readonly string[]): Promise<string> => npmIn(project.at('..'), ...manager, ...args);
   const override = (line: string): void => {
-    if (name === 'pnpm') return project.write({ '../pnpm-workspace.yaml': line });
+    if (name === 'pnpm') {
+      project.write({ '../pnpm-workspace.yaml': line });
+      return;
+    }
     const manifest = JSON.parse(project.read('../package.json')) as object;
     project.write({ '../package.json': JSON.stringify({ ...manifest, ...(JSON.parse(`{${line}}`) as object) }) });
   };
