@@ -8,9 +8,6 @@ import type { Flotilla } from './pages/offer.ts';
 declare const flotilla: Flotilla;
 declare const course: Group<string[], string, null>;
 
-/** A threshold turns checkpoints off, as a large state does, so that each page load replays the commands. */
-const replaying = { snapshots: { threshold: 10_000 } };
-
 const everybody = ['Ann', 'Ben', 'Cem'];
 
 /** Opens the group of the page's address, or else a backup, and shows its sync status. Resolves with its state. */
@@ -27,7 +24,8 @@ const open = (page: Page, limit: number, backup?: number[]): Promise<readonly st
       });
       const file = given.backup && new Blob([new Uint8Array(given.backup)]);
       const imported = file && (await flotilla.importStore(file, { as: 'group' }));
-      const options = { machine, outbox: true };
+      // A threshold turns checkpoints off, so that each page load replays the commands.
+      const options = { machine, outbox: true, snapshots: { threshold: 10_000 } };
       const group = await (imported
         ? flotilla.openGroup({ ...options, id: imported.id })
         : flotilla.openFromUrl(options));

@@ -50,14 +50,15 @@ test('K16 a newcomer runs no earlier command, and the sender stores no snapshot 
   expect(await firstOf(founder)).toMatchObject({ result: 0 });
 });
 
-test.each<[string, Options]>([
-  ['newcomersSkipLog: false', { snapshots: { newcomersSkipLog: false } }],
-])('K16 with %s, a newcomer runs every command', async (_, options) => {
-  const { join } = await founded(20, options);
-  const { group, runs } = await join();
-  expect(runs).toBe(20);
-  expect(await firstOf(group)).toMatchObject({ result: 0 });
-});
+test.each<[string, Options]>([['newcomersSkipLog: false', { snapshots: { newcomersSkipLog: false } }]])(
+  'K16 with %s, a newcomer runs every command',
+  async (_, options) => {
+    const { join } = await founded(20, options);
+    const { group, runs } = await join();
+    expect(runs).toBe(20);
+    expect(await firstOf(group)).toMatchObject({ result: 0 });
+  },
+);
 
 test('K16 with a state that is too large for memory, a newcomer runs every command, but lists none', async () => {
   const { join } = await founded(20, { settings: { maxImageBytes: 10 } });

@@ -71,8 +71,7 @@ export function runRules<Value, State = undefined>(call: RulesCall<State>, actio
       prepareGlobals(() => setUpOf(call));
       isInside = true;
     }
-    const guarded = (): Value =>
-      'state' in call ? guardBytes(call.state as State, action) : action(undefined as State);
+    const guarded = (): Value => ('state' in call ? guardBytes(call.state, action) : action(undefined as State));
     const pinned = (): Value => enterPins(call.pins, () => enterRegion(call.rules, guarded));
     const entered = entersRules && isStrict(scope.seal) ? (): Value => withStrictMath(pinned) : pinned;
     return call.isTrial === true ? asTrial(entered) : entered();

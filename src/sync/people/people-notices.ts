@@ -121,8 +121,7 @@ export class PeopleNotices implements Part {
     const { cause, quorum } = group.status();
     const blocksUpgrade =
       Boolean(group.versions.pendingUpgrade?.owners) && options.upgrade !== false && host.isOwnSite();
-    const needsOwner =
-      (cause?.kind === 'due-waiting' || cause?.kind === 'seal-waiting') && cause.reason === 'needs-owner';
+    const needsOwner = cause?.kind === 'seal-waiting' || cause?.kind === 'due-waiting';
     if (!mayTakeOver || !quorum.reached || !(blocksUpgrade || needsOwner)) return [];
     const explain = (error: unknown): string =>
       error instanceof RaftError && error.code === 'NOT_ALLOWED' ? texts.takeOverUnconfirmed : texts.error(error);

@@ -65,6 +65,13 @@ test('P14 a rival that has rejected our recovery survives, also after the next m
   expect(watch.survivor).toEqual(generation('a'));
 });
 
+test('M25 a rival that has rejected our recovery is no server, once we have joined its side', () => {
+  const { watch, generations } = start();
+  watch.meet({ ...rival(1, 'a', true), rejected: 'm' as GroupId });
+  generations.current = generation('a');
+  expect(watch.hasServer).toBe(false);
+});
+
 test('P14 a rejected generation yields although it has a server, and only until it has been left', () => {
   const { watch, generations, survives } = start([linkTo(9, anyVersion)]);
   watch.meet({ ...rival(1, '', true), rejected: 'm' as GroupId });

@@ -65,7 +65,8 @@ class Sender {
     startIndex: 0,
     snapshot: null as Snapshot | null,
     configuration,
-    entryAt: (index: Index) => (index > this.raft.startIndex ? { kind: this.log[index - 1], data: new Uint8Array() } : undefined),
+    entryAt: (index: Index) =>
+      index > this.raft.startIndex ? { kind: this.log[index - 1], data: new Uint8Array() } : undefined,
     snapshotPoint: () => (this.hasPoint ? { index: this.raft.commit, term: 1, configuration } : null),
     resumeNewcomer: vi.fn<(peer: NodeId) => void>(),
   };

@@ -3,9 +3,10 @@ import { RaftError } from '../../../src/errors.ts';
 import type { Host } from '../../../src/host/host.ts';
 import type { Browser } from '../browser.ts';
 import { Tab } from '../tab.ts';
-import type { Circle } from './circle.ts';
-import { type Author, heldMs } from './results.ts';
-import { type Command, type Engine, lastOf, type MarksGroup, type Version } from './rules.ts';
+import type { Scheduler } from '../../../toolkit/world/scheduler.ts';
+import type { Report } from '../report.ts';
+import { type Author, heldMs, type Results } from './results.ts';
+import { type Command, type Engine, lastOf, type MarksGroup, type RulesPlan, type Version } from './rules.ts';
 
 export interface User extends Author {
   readonly browser: Browser;
@@ -13,6 +14,17 @@ export interface User extends Author {
   /** Changes with an update of the browser, while no tab is open. */
   engine: Engine;
   hasWritten: boolean;
+}
+
+/** What a sitting needs of its `Circle`. */
+interface Circle {
+  readonly scheduler: Scheduler;
+  readonly report: Report;
+  readonly results: Results;
+  readonly plan: RulesPlan;
+  readonly version: Version;
+  readonly sittings: Set<Sitting>;
+  propose(group: MarksGroup, author: Author, name: string, commands: readonly Omit<Command, 'id'>[]): Promise<unknown>;
 }
 
 export class Sitting {
