@@ -1,7 +1,8 @@
 /** Tests the option `pinned`: what follows from the entry, in which versions, and that the globals are restored. */
-import { afterEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { z } from 'zod';
 import { type ApplyContext, defineMachine, developmentMode, type MachineDefinition } from '../../src/index.ts';
+import { inBatch, prepareGlobals } from '../../src/machine/environment/rules-batch.ts';
 import { encodeCommand, encodeUpgrade, sessionId } from '../../src/machine/log/log-command.ts';
 import { CommandContext, randomAt } from '../../src/machine/machine.ts';
 import { sessionMark } from '../../src/machine/releases/fingerprint.ts';
@@ -168,6 +169,23 @@ test('a function that a package keeps from a command is pinned only during comma
   const machine = pinned(() => (kept ??= Date.now)());
   expect([7, 8].map((time) => machine.apply(null, 0, contextAt(time)).state)).toEqual([7, 8]);
   expect(kept?.()).toBeGreaterThan(wallTime);
+});
+
+test('between the commands of a batch, a wrapper of `Date` that reads the original still has its own time', () => {
+  const Original = Date;
+  const now = (): number => Original.now() + day;
+  vi.stubGlobal(
+    'Date',
+    new Proxy(Original, { get: (_, name): unknown => (name === 'now' ? now : Reflect.get(Original, name)) }),
+  );
+  onTestFinished(() => void vi.unstubAllGlobals());
+  const before = Date.now();
+  const between = inBatch(() => {
+    prepareGlobals(() => 'pins');
+    return Date.now();
+  });
+  expect(between).toBeGreaterThanOrEqual(before);
+  expect(between).toBeLessThanOrEqual(Date.now());
 });
 
 test.each([undefined, {}])('a direct call with the context %s uses the real clock', (context) => {

@@ -129,10 +129,29 @@ function pinSealedSources(replacements: Replacements): void {
   for (const [start, name, pin] of getters) wrapGetter(ownerOf(start, name), name, pin);
 }
 
+/**
+ * Returns the present `Date.now`. A wrapper of `Date`, such as the Playwright kit's, may call `now` on the original,
+ * where the pins are about to put their own. That inner call gets the original's function.
+ */
+function unpinnedNow(): () => number {
+  const outer = Date.now.bind(Date);
+  const inner = (Reflect.getOwnPropertyDescriptor(ownerOf(Date, 'now'), 'now')?.value ?? outer) as () => number;
+  let isReading = false;
+  return () => {
+    if (isReading) return inner();
+    isReading = true;
+    try {
+      return outer();
+    } finally {
+      isReading = false;
+    }
+  };
+}
+
 /** Replaces the clocks and the sources of randomness. They act as before until `withPins` names an entry. */
 export function installPins(replacements: Replacements): void {
   const Pinned = pinnedDateOf(Date);
-  unpinned = { now: Date.now.bind(Date), random: Math.random };
+  unpinned = { now: unpinnedNow(), random: Math.random };
   replacements.whenRestored(() => (unpinned = null));
   replacements.put(Math, 'random', random);
   // Subclasses, and packages that have kept `Date`, call `now` on the original.
