@@ -27,6 +27,8 @@ const enter: Enter = (page, address) =>
         return { state: { rows }, result: rows };
       },
     });
+    // In a sealed group, the other page would take the author's state, and both would agree.
+    Object.assign(machine, { sealedOptionsOf: undefined });
     const options = { machine, iceServers: [] };
     await (invite === null
       ? flotilla.createGroup({ ...options, signaling })

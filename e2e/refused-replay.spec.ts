@@ -55,7 +55,7 @@ test('C36 a page with an edited reducer halts, and offers a backup, a new group 
   expect(await open(page, 2)).toEqual(['Ann', 'Ben']);
   const other = await openTab(page.url());
   await open(other, 2);
-  for (const tab of [other, page]) await expect(tab.getByText('reads your saved list differently')).toBeVisible();
+  for (const tab of [other, page]) await expect(tab.getByText('gets another result than the saved list')).toBeVisible();
   expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(360);
 
   const downloading = page.waitForEvent('download');

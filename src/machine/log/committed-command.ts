@@ -35,7 +35,10 @@ export type CommittedCommand<Command, Result> =
   /** A rejected command. `command` is null if it cannot be decoded. */
   | (Committed & { readonly kind: 'rejected'; readonly command: Command | null; readonly reason: string });
 
-/** Decodes a committed command as it was decoded for its entry, because a schema can read the clock too. */
+/**
+ * Decodes a committed command as it was decoded for its entry, because a schema can read the clock too.
+ * @internal
+ */
 export function decodeAt<Command>(
   machine: Pick<MachineDefinition<unknown, Command, unknown>, 'decode' | 'pinningOf'>,
   body: Uint8Array,
