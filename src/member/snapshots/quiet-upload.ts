@@ -29,6 +29,8 @@ export interface QuietUploadInit {
 const quietMs = 10_000;
 /** The least time between two uploads, which bounds the writes of a group with a command every few seconds. */
 const intervalMs = 30_000;
+/** This many entries pay for an upload, which then follows a short pause, before their author leaves. */
+const burst = { entries: 256, quietMs: 500 };
 
 export class QuietUpload {
   readonly #init: QuietUploadInit;
@@ -44,15 +46,21 @@ export class QuietUpload {
   }
 
   tick(): void {
-    const { raft, applier, snapshots, source, options, maxBytes, tickMs } = this.#init;
+    const { raft, applier, snapshots, source, receipts, options, maxBytes, tickMs } = this.#init;
     const index = applier.lastChange;
     const now = raft.ticks * tickMs;
     if (index !== this.#lastCommand.index) this.#lastCommand = { index, at: now };
-    if (index <= Math.max(this.#request.index, raft.snapshot?.index ?? 0)) return;
-    if (now < this.#lastCommand.at + quietMs || now < this.#request.at + intervalMs) return;
+    const entries = index - Math.max(this.#request.index, raft.snapshot?.index ?? 0);
+    const dueAt =
+      entries >= burst.entries
+        ? this.#lastCommand.at + burst.quietMs
+        : Math.max(this.#lastCommand.at + quietMs, this.#request.at + intervalMs);
+    if (entries <= 0 || now < dueAt) return;
     if (source.isBusy || snapshots.copies.isBusy || source.sources.length === 0) return;
     if (options.isHeldBack?.(raft.appliedIndex) === true) return;
     this.#request = { index, at: now };
+    // The page supplies only a state that has its receipt (C43).
+    receipts.held.release();
     const affordable = Math.min(maxBytes, affordableBytes(index - (raft.snapshot?.index ?? 0)));
     source.obtain(index, affordable, (state) => state && this.#store(state));
   }

@@ -9,9 +9,11 @@ import { HostedSite, type Page, type SiteInit } from './hosted-site.ts';
 
 export interface NewcomerRun extends Omit<SiteInit, 'settings'> {
   /** What the only page does between its deletion and the newcomer's arrival. */
-  readonly page: 'stays' | 'freezes' | 'leaves at once' | 'leaves later';
+  readonly page: 'stays' | 'freezes' | 'leaves at once' | 'leaves soon' | 'leaves later';
   /** The size of a card that stays. */
   readonly stateBytes?: number;
+  /** The number of small commands before that card. */
+  readonly commands?: number;
   /** How often the page writes and pauses, and the server restarts, before all that. */
   readonly restarts?: number;
 }
@@ -22,6 +24,7 @@ export interface NewcomerResult {
   /** Whether its session table has the result of the deletion. */
   readonly hasResult: boolean;
   readonly serverLog: 'whole' | 'compacted';
+  readonly hasServerSnapshot: boolean;
   /** Whether the page has stored no snapshot. */
   readonly isPageUnchanged: boolean;
   readonly joinMs: number;
@@ -39,9 +42,11 @@ async function visit(scheduler: Scheduler, run: NewcomerRun): Promise<NewcomerRe
     await pause(15_000);
     await site.restart();
   }
+  for (let i = 0; i < (run.commands ?? 0); i++) await ann.write('kept', 1);
   await ann.write('kept', run.stateBytes ?? 1);
   await ann.tab.run(() => ann.board.propose(['card', 'hunter2', 0]));
   await ann.write('card', 0, 40);
+  if (run.page === 'leaves soon') await pause(2000);
   if (run.page === 'leaves later') await pause(15_000);
   if (run.page === 'freezes') ann.tab.freeze(60_000);
   if (run.page.startsWith('leaves')) {
@@ -59,6 +64,7 @@ async function visit(scheduler: Scheduler, run: NewcomerRun): Promise<NewcomerRe
     hasText: JSON.stringify(guest.board.log(100)).includes('hunter2'),
     hasResult: Buffer.from(sessions).includes('x'.repeat(40)),
     serverLog: server.member.components.raft.startIndex === 0 ? 'whole' : 'compacted',
+    hasServerSnapshot: server.member.components.raft.snapshot !== null,
     isPageUnchanged: raftOf(ann).snapshot === null,
     joinMs,
   };

@@ -44,6 +44,16 @@ test.each<NewcomerRun>([
   expect(await play(run)).toMatchObject({ hasText: false, hasResult: false, serverLog: 'whole' });
 });
 
+test.each([
+  [200, false],
+  [300, true],
+])(
+  'K26 after %i commands, a short pause is enough for a state too large to send on leaving: %s',
+  async (commands, hasServerSnapshot) => {
+    expect(await play({ page: 'leaves soon', commands, stateBytes: 122_000 })).toMatchObject({ hasServerSnapshot });
+  },
+);
+
 test('K28 a newcomer discards the log that it has had to run', async () => {
   expect(await play({ page: 'leaves later', stateBytes: 130_000 })).toMatchObject({
     hasText: false,
