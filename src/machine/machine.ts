@@ -405,3 +405,6 @@ export function copyContext(
   const { time, wallTime, proposer, version, isDue } = context;
   return new CommandContext(context, time, wallTime, proposer, version, author, isDue);
 }
+
+/** Returns whether `defineMachine` has made a definition. @internal */
+export const isReducer = (definition: object): boolean => 'apply' in definition;

@@ -1,6 +1,6 @@
 /** Members whose rules give different results, and the receipts that decide between them. */
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { defineMachine } from '../../src/index.ts';
+import { defineByteMachine, defineMachine } from '../../src/index.ts';
 import { receiptAt } from '../../src/member/receipts/receipt-log.ts';
 import { openCluster, type VirtualCluster } from '../../toolkit/testing/index.ts';
 import { collectWarnings } from '../warnings.ts';
@@ -158,4 +158,61 @@ test('K27 an author keeps her state after her engine has changed', async () => {
   await ann.reload({ machine: marks('y') });
   await cluster.advance(2000);
   expect(viewOf(ann)).toBe('ax');
+});
+
+describe('C42 a byte machine', () => {
+  const adding = (factor: number) =>
+    defineByteMachine({
+      name: 'sum',
+      create() {
+        let sum = 0;
+        return {
+          get state() {
+            return sum;
+          },
+          apply(command) {
+            sum += factor * command.byteLength;
+            return command;
+          },
+          snapshot: () => [new TextEncoder().encode(String(sum))],
+          restore: (sections) => void (sum = Number(new TextDecoder().decode([...sections][0]))),
+          digest: () => sum,
+        };
+      },
+    });
+
+  async function start(factor: number) {
+    const warnings = collectWarnings();
+    const cluster = await openCluster({ machine: adding(1), members: 3 });
+    onTestFinished(() => cluster.close());
+    const [ann = expect.fail(), ben = ann, cem = ann] = cluster.members;
+    for (const page of [ben, cem]) await page.reload({ machine: adding(factor) });
+    await cluster.advance(20_000);
+    const views = () => cluster.members.map(({ group }) => group.status().member.halted?.code ?? group.state);
+    return { cluster, ann, ben, warnings, views };
+  }
+
+  test("takes the author's state, although it leads and is the majority", async () => {
+    const { cluster, ann, ben, views } = await start(10);
+    await cluster.wait(ann.group.members.transferLeadership(ben.group.memberId));
+    await ann.propose(Uint8Array.of(1));
+    await cluster.advance(10_000);
+    expect(views()).toEqual([1, 1, 1]);
+    await ben.propose(Uint8Array.of(1));
+    await cluster.advance(10_000);
+    expect(views()).toEqual([11, 11, 11]);
+  });
+
+  test('never stops with equal rules, whatever lies between a command and its receipt', async () => {
+    const { cluster, warnings, views } = await start(1);
+    for (let round = 0; round < 20; round++) {
+      const burst = cluster.members.flatMap(({ group }) =>
+        Array.from({ length: 20 }, () => group.propose(Uint8Array.of(1))),
+      );
+      await cluster.wait(Promise.all(burst));
+      await cluster.advance(round * 100);
+    }
+    await cluster.advance(10_000);
+    expect([views(), warnings]).toEqual([[1200, 1200, 1200], []]);
+  });
 });

@@ -13,7 +13,9 @@ import type { Clock } from '../../clock.ts';
 import type { Entry, Index } from '../../core/types.ts';
 import { haveSameHost } from '../../ids.ts';
 import type { EntryEffect } from '../../machine/apply/entry-phases.ts';
+import { mayChangeState } from '../../machine/log/entries.ts';
 import type { LoggedReceipt } from '../../machine/log/receipt.ts';
+import { isReducer } from '../../machine/machine.ts';
 import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import type { PeerDeps } from '../peer-reports.ts';
 import type { Alarm } from './alarm.ts';
@@ -32,6 +34,7 @@ export interface ReceiptCheckInit extends Pick<PeerDeps, 'id' | 'raft' | 'peers'
   readonly machine: ReplicatedMachine<unknown, unknown, unknown>;
   readonly clock: Pick<Clock, 'now'>;
   readonly alarm: Alarm;
+  readonly isPersistent: boolean;
   /** Returns the session of this member's commands. */
   readonly session: () => string | null;
   /** Returns whether the application sees the machine's state, because the member has neither halted nor stopped. */
@@ -94,10 +97,19 @@ export class ReceiptCheck {
     this.#lastStored = init.raft.lastIndex;
   }
 
-  /** Development mode edits the rules all the time, and an unsealed command may have read the clock. */
+  /**
+   * Development mode edits the rules all the time, and an unsealed command may have read the clock. A persistent
+   * machine usually differs because its database is damaged, which its next command must not spread to the others.
+   */
   get isActive(): boolean {
     const { seal, definition } = this.#init.machine;
-    return seal !== null && definition.onEdit === undefined;
+    return (seal !== null && definition.onEdit === undefined) || this.isOfByteMachine;
+  }
+
+  /** Whether the state can be compared only with a receipt that follows its last change. */
+  get isOfByteMachine(): boolean {
+    const { machine, isPersistent } = this.#init;
+    return !isReducer(machine.definition) && !isPersistent && machine.localInstance.digest !== undefined;
   }
 
   /** The last entry whose state is confirmed. */
@@ -126,8 +138,9 @@ export class ReceiptCheck {
   }
 
   /** Called after each entry, also while this member is stopped, and before the entry's outcome is reported. */
-  applied({ index, kind }: Entry, effect: EntryEffect<unknown> | null): void {
+  applied(entry: Entry, effect: EntryEffect<unknown> | null): void {
     const { machine, isRunning } = this.#init;
+    const { index, kind } = entry;
     if (isRunning()) this.#ranThrough = index;
     const isUpgraded = machine.version !== this.#version;
     this.#version = machine.version;
@@ -136,6 +149,7 @@ export class ReceiptCheck {
       this.states.extend(index);
       return;
     }
+    if (mayChangeState(entry)) this.states.changed();
     if (machine.receipt?.position === index) this.#received(machine.receipt);
     else if (effect !== null && (effect.command !== null || isUpgraded)) this.#changed(index, effect);
     // An erasure deletes the earlier states too (P41).
@@ -148,7 +162,9 @@ export class ReceiptCheck {
     // Only a receipt that overrules can now take that result away, even if this one is never compared.
     if (receipt.index >= this.#reported && haveSameHost(receipt.proposer, this.#init.id)) this.#reported = 0;
     // A receipt of another history, or for a state that this code has migrated, says nothing about this one.
-    if (own?.time === receipt.time && own.form === receipt.form) {
+    const isComparable = own?.time === receipt.time && own.form === receipt.form;
+    // The next command would change a byte machine's state before the batch ends.
+    if (isComparable && (!this.isOfByteMachine || own.digest() !== null)) {
       this.#unchecked = { receipt, own };
       this.#isOverruled ||= receipt.sender === 'overruling';
     }

@@ -152,6 +152,8 @@ export class ReceiptSender {
   #chooseIndex(owed: Index, after: Index): Index {
     const { raft, check } = this.#init;
     const applied = check.states.latest?.to ?? 0;
+    // A byte machine has no earlier state.
+    if (check.isOfByteMachine) return applied;
     const landmark = applied - (applied % landmarkInterval);
     if (
       applied - after > landmarkInterval &&

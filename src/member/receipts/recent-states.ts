@@ -1,9 +1,11 @@
 /**
  * The states that a receipt can still name: those since the one that the last receipt names. States are immutable
- * and share their parts, so keeping one costs no copy.
+ * and share their parts, so keeping one costs no copy. A byte machine changes its state in place, so it has a digest
+ * only until its next change.
  */
 import type { Index } from '../../core/types.ts';
 import type { Receipt } from '../../machine/log/receipt.ts';
+import { isReducer } from '../../machine/machine.ts';
 import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { isLandmark, maxReceiptLag } from './receipt-log.ts';
 
@@ -23,6 +25,8 @@ export class RecentStates {
   /** Oldest first. */
   #states: RecentState[] = [];
   #landmarks: RecentState[] = [];
+  /** The number of entries that may have changed the state. */
+  #changes = 0;
 
   constructor(machine: ReplicatedMachine<unknown, unknown, unknown>) {
     this.#machine = machine;
@@ -34,12 +38,32 @@ export class RecentStates {
 
   /** Records the machine's current state as that of the entries `from` to `to`. */
   add(from: Index, to: Index = from): void {
-    const { running, time } = this.#machine;
-    const instance = this.#machine.forkInstance();
-    const digest = (): number | null => running.run(() => instance?.digest?.()?.advance(Infinity) ?? null);
-    this.#states.push({ from, to: from, time: time ?? 0, form: running.comparableForm, digest });
+    const { running, time, definition } = this.#machine;
+    // A byte machine's `digest` may change with each version of its code.
+    const [form, digest] = isReducer(definition)
+      ? [running.comparableForm, this.#digestOfFork()]
+      : [definition.version, this.#digestUntilChange()];
+    this.#states.push({ from, to: from, time: time ?? 0, form, digest });
     if (this.#states.length > maxReceiptLag + 1) this.#states.shift();
     this.extend(to);
+  }
+
+  #digestOfFork(): RecentState['digest'] {
+    const { running } = this.#machine;
+    const instance = this.#machine.forkInstance();
+    return () => running.run(() => instance?.digest?.()?.advance(Infinity) ?? null);
+  }
+
+  #digestUntilChange(): RecentState['digest'] {
+    const changes = this.#changes;
+    const current = (): number | null => this.#machine.digest()?.work.advance(Infinity) ?? null;
+    let digest: number | null = null;
+    return () => (digest ??= changes === this.#changes ? current() : null);
+  }
+
+  /** Records that an entry may have changed the state. */
+  changed(): void {
+    this.#changes++;
   }
 
   /** Records that the entries up to `index` have not changed the state. */

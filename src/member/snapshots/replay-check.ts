@@ -16,7 +16,7 @@
 import type { Entry, Index, NodeId, PersistentState } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { previousRequired } from '../../machine/apply/group-version.ts';
-import { editHint, type MachineDefinition } from '../../machine/machine.ts';
+import { editHint, isReducer, type MachineDefinition } from '../../machine/machine.ts';
 import { canonical } from '../../machine/data/plain-data.ts';
 import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { type DigestWork, StateHasher } from '../../machine/snapshot/state-digest.ts';
@@ -353,8 +353,6 @@ function runsRules(entry: Entry): boolean {
   const kind = decodeEntry(entry)?.content.kind;
   return kind === 'command' || kind === 'due';
 }
-
-const isReducer = (definition: AnyDefinition): boolean => 'apply' in definition;
 
 /** Returns the state with which a reducer starts a group of `version`. */
 const initialOf = (reducer: AnyDefinition, version: number): unknown =>

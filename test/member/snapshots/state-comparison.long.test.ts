@@ -263,8 +263,8 @@ describe('C7 a byte machine', () => {
             sum += by * command.byteLength;
             return command;
           },
-          snapshot: () => [],
-          restore: () => undefined,
+          snapshot: () => [Uint8Array.of(sum)],
+          restore: ([section]) => void (sum = section?.[0] ?? 0),
           ...(isCompared && { digest: () => sum }),
         };
       },
@@ -284,8 +284,7 @@ describe('C7 a byte machine', () => {
       const proposal = group.propose(group.elect(), Uint8Array.of(1));
       group.clock.until(() => proposal.outcome !== null, 'the outcome');
       group.clock.pass(10_000);
-      const halted = group.member(name).status().halted?.code ?? null;
-      expect(halted).toBe(isCompared ? 'DIVERGED' : null);
+      expect([group.member(name).status().halted, group.member(name).state]).toEqual([null, isCompared ? 1 : 2]);
       expect(group.member(name).digest() === null).toBe(!isCompared);
     },
   );
