@@ -310,7 +310,9 @@ for (const end of ['close', 'reload']) {
     const recorded = () =>
       page.evaluate(async () => Object.values((await flotilla.inspectStorage())[0]?.record.seen ?? {})[0]?.kept);
     // The periodic save would take a minute.
-    await expect.poll(async () => (await recorded()) ?? 0, { timeout: 20_000 }).toBeGreaterThanOrEqual(index);
+    await expect
+      .poll(async () => (await recorded()) ?? 0, { timeout: 20_000 })
+      .toBeGreaterThanOrEqual(index ?? Infinity);
     await page.reload();
     expect(await signOut(page, { id })).toBe('done');
   });

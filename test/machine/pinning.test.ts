@@ -181,7 +181,7 @@ test('between the commands of a batch, a wrapper of `Date` that reads the origin
   onTestFinished(() => void vi.unstubAllGlobals());
   const before = Date.now();
   const between = inBatch(() => {
-    prepareGlobals(() => 'pins');
+    prepareGlobals(() => ({ hasRegion: false, hasMath: false }));
     return Date.now();
   });
   expect(between).toBeGreaterThanOrEqual(before);
