@@ -29,6 +29,7 @@ export interface TriedCommand extends PreviewedCommand {
   readonly difference: string | null;
 }
 
+/** @internal */
 type PreviewedMachine<State> = Pick<
   MachineDefinition<State, unknown, unknown>,
   'version' | 'fingerprint' | 'create' | 'conversion' | 'pinningOf'
@@ -62,6 +63,7 @@ export class OptimisticPreview<State> {
    * @param instance a copy of the machine, for the exclusive use of this preview
    * @param version the machine version that the group runs; null before the first proposal
    * @param time the group time of the last committed command; null before the first command
+   * @internal
    */
   constructor(
     definition: PreviewedMachine<State>,
