@@ -36,6 +36,18 @@ export const circleScenarios: Readonly<Record<string, CircleScript>> = {
     await expectAnnToWin(circle, bo);
   }),
 
+  'a server appends the receipt that it holds before it shuts down': script({ server: 'host' }, async (circle) => {
+    const { ann, bo } = await meet(circle);
+    const run = circle.server?.run ?? assert.fail('the server is down');
+    await ann.write([sensitive]);
+    await circle.scheduler.sleep(500);
+    run.terminate();
+    await circle.scheduler.until(() => !run.process.isAlive, 30_000);
+    await ann.close('leaves');
+    await circle.server?.untilServing();
+    await expectAnnToWin(circle, bo);
+  }),
+
   'a receipt that matches does not end a later refusal of the replay': script(
     { server: 'signaling' },
     async (circle) => {

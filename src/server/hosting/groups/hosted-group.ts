@@ -141,6 +141,12 @@ export class HostedGroup {
     return settings.serverTime === true || dueSince !== null;
   }
 
+  /** Its author would repeat it only after the restart, when a member that differs may have written (C41). */
+  appendHeldReceipt(): void {
+    const components = this.#replica()?.member.components;
+    components?.driver.react(() => components.receipts.held.release());
+  }
+
   /**
    * Transfers leadership to a connected voter if this member leads, unless the group `staysWithServer`. Resolves to
    * false if that fails or no other voter is connected. Concurrent calls share one attempt. See `leadership.ts`.

@@ -299,6 +299,7 @@ export class HostedGroups {
       const hosted = state.kind === 'loading' ? await state.done : state.kind === 'loaded' ? state.hosted : null;
       if (hosted === null) return;
       hosted.isLeaving = true;
+      hosted.appendHeldReceipt();
       await this.#upkeep.saveCheckpoint(slot, hosted).catch(() => undefined);
       await hosted.feeds.save().catch(() => undefined);
       if (this.#mayHandOver(hosted)) await hosted.handOver();
