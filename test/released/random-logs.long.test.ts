@@ -79,7 +79,7 @@ function restart(replica: Replica): string {
 
 const kinds = new Set<string>();
 
-test.each(Object.keys(scenariosOf(current)))('the logs of %s mean what they do to 1.0.0-rc.3', (name) => {
+function compareLogsOf(name: string): void {
   const replicaOf = (build: Build): Replica =>
     new build.ReplicatedMachine(scenariosOf(build)[name]?.machine ?? expect.fail(), undefined, new build.AccessTable());
   const { versions } = scenariosOf(current)[name] ?? expect.fail();
@@ -116,6 +116,16 @@ test.each(Object.keys(scenariosOf(current)))('the logs of %s mean what they do t
       if (restarts) restart(batched);
     }
   }
+}
+
+test.each(Object.keys(scenariosOf(current)))('the logs of %s mean what they do to 1.0.0-rc.3', compareLogsOf);
+
+test('the two releases have stopped wrapping the getters that they pin', () => {
+  const getter = (): unknown => Reflect.getOwnPropertyDescriptor(Intl.DateTimeFormat.prototype, 'format')?.get;
+  const before = getter();
+  const [name = ''] = Object.keys(scenariosOf(current));
+  compareLogsOf(name);
+  expect(getter()).toBe(before);
 });
 
 test('the logs have had each kind of entry, with and without effect', () => {

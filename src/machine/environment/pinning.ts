@@ -100,13 +100,31 @@ export function replaceDate(StandIn: DateConstructor, replacements: Replacements
 
 const isSealedNow = (): boolean => current !== null && Boolean(currentSeal());
 
+/** The getters that are a wrapper of this module, or call one. */
 const wrappedGetters = new WeakSet<object>();
+let wrapperCalls = 0;
+
+/** Another copy of the library may have wrapped ours. If both wrapped each other in turn, the stack would overflow. */
+function callsWrapper(getter: () => unknown): boolean {
+  const before = wrapperCalls;
+  try {
+    getter();
+  } catch {
+    // A built-in getter throws without its object.
+  }
+  return wrapperCalls > before;
+}
 
 /** Replacing a getter for each command would take 10 µs, so it stays wrapped, and acts only within sealed rules. */
 function wrapGetter(owner: object, name: string, pin: (value: never) => unknown): void {
   const original = Reflect.getOwnPropertyDescriptor(owner, name)?.get;
   if (original === undefined || wrappedGetters.has(original)) return;
+  if (callsWrapper(original)) {
+    wrappedGetters.add(original);
+    return;
+  }
   function get(this: unknown): unknown {
+    wrapperCalls++;
     const value = original?.call(this) as never;
     return isSealedNow() ? pin(value) : value;
   }
