@@ -99,6 +99,12 @@ export interface MemberOptions {
    * @internal
    */
   readonly confirmsRequests?: boolean | undefined;
+  /**
+   * Whether authors send receipts (C40). Only the visualizer turns this off, because its lessons show the paper's logs,
+   * and its saved runs must not change. Default: true.
+   * @internal
+   */
+  readonly sendsReceipts?: boolean | undefined;
 }
 
 export const defaultVoterPolicy: VoterPolicy = {

@@ -34,6 +34,8 @@ export interface ReceiptCheckInit extends Pick<PeerDeps, 'id' | 'raft' | 'peers'
   readonly machine: ReplicatedMachine<unknown, unknown, unknown>;
   readonly clock: Pick<Clock, 'now'>;
   readonly alarm: Alarm;
+  /** See `MemberOptions.sendsReceipts`. */
+  readonly isEnabled: boolean;
   readonly isPersistent: boolean;
   /** Returns the session of this member's commands. */
   readonly session: () => string | null;
@@ -103,7 +105,7 @@ export class ReceiptCheck {
    */
   get isActive(): boolean {
     const { seal, definition } = this.#init.machine;
-    return (seal !== null && definition.onEdit === undefined) || this.isOfByteMachine;
+    return this.#init.isEnabled && ((seal !== null && definition.onEdit === undefined) || this.isOfByteMachine);
   }
 
   /** Whether the state can be compared only with a receipt that follows its last change. */

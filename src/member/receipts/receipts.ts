@@ -26,7 +26,7 @@ type ReplayDifference = ReplayCheck['difference'];
 export interface ReceiptsInit
   extends
     PeerDeps,
-    Pick<ReceiptCheckInit, 'machine' | 'isPersistent' | 'session' | 'isRunning'>,
+    Pick<ReceiptCheckInit, 'machine' | 'isEnabled' | 'isPersistent' | 'session' | 'isRunning'>,
     Pick<ReceiptSenderInit, 'send' | 'wake'>,
     Pick<HeldReceiptInit, 'append'> {
   readonly clock: Pick<Clock, 'now' | 'after'>;
