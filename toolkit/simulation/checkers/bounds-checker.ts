@@ -8,6 +8,7 @@ import type { TraceEvent } from '../../../src/core/trace.ts';
 import { type AppendEntries, entryBytes, type Index, type NodeId } from '../../../src/core/types.ts';
 import { defaultSessionLimits, type SessionLimits } from '../../../src/machine/apply/sessions.ts';
 import type { ProposalLimits } from '../../../src/member/member-options.ts';
+import { overdueMs } from '../../../src/member/receipts/receipt-check.ts';
 import type { SnapshotOptions } from '../../../src/member/snapshots/snapshot-options.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
 import type { Fail } from './violation.ts';
@@ -142,6 +143,7 @@ export class BoundsChecker {
     }
     this.#checkSessions(run);
     if (raft.snapshot !== run.snapshot) this.#checkCompacted(run);
+    if (home.isKeepingSnapshot) run.snapshotWrittenAt = home.clock.now();
     if (raft.appliedIndex !== run.counted) this.#checkSnapshotDue(run);
     if (home.bytesBeingRead > this.#limits.raft.snapshotWindowBytes) this.#checkReading(run);
   }
@@ -205,11 +207,14 @@ export class BoundsChecker {
     run.isSnapshotDue = count >= snapshotsDue * entries || size >= bytesDue;
     // Fail only on the second check: the last applied entry may be observed before the machine has received it.
     if (!run.isSnapshotDue || !wasDue || home.isOutdated === true) return;
-    if (firstBeingSent(run) < Number.POSITIVE_INFINITY) {
+    // A staged snapshot may wait for its receipt, but only until that is overdue (C43).
+    const waitedMs = home.clock.now() - run.snapshotWrittenAt;
+    const mayAwaitReceipt = home.isAwaitingReceipt && waitedMs <= overdueMs;
+    if (mayAwaitReceipt || firstBeingSent(run) < Number.POSITIVE_INFINITY) {
       run.snapshotHeldAt = raft.ticks;
       return;
     }
-    // After a transfer, the snapshot starts at the member's next tick. An idle member ticks once per election timeout.
+    // After such a wait, the snapshot starts at the member's next tick. An idle member ticks once per election timeout.
     if (home.isKeepingSnapshot || raft.ticks - run.snapshotHeldAt <= this.#limits.raft.electionTicks) return;
     this.#fail(
       'L6',

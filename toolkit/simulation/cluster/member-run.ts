@@ -1,4 +1,5 @@
 /** One instance of a member, from its start until it crashes, with the state that the checkers keep about it. */
+import type { Clock } from '../../../src/clock.ts';
 import type { Raft } from '../../../src/core/raft.ts';
 import type { Index, NodeId, Snapshot, Term } from '../../../src/core/types.ts';
 import type { Sessions } from '../../../src/machine/apply/sessions.ts';
@@ -14,8 +15,11 @@ export interface MemberProcessView {
   readonly sessions: Pick<Sessions, 'size' | 'outcomeBytes'>;
   /** The member's access control table; null if the group has no access control. */
   readonly table: AccessTable | null;
+  readonly clock: Pick<Clock, 'now'>;
   /** Whether a snapshot or snapshot chunk is being written to disk. */
   readonly isKeepingSnapshot: boolean;
+  /** Whether a snapshot waits for the receipt that confirms its state. */
+  readonly isAwaitingReceipt: boolean;
   /**
    * Whether the member's machine is older than the group's version, in which case it applies nothing and takes no
    * snapshots.
@@ -63,8 +67,10 @@ export class MemberRun {
   readonly sinceSnapshot: BytesByIndex = new BytesByIndex();
   /** Whether a new snapshot was overdue at the last check. */
   isSnapshotDue = false;
-  /** The value of `Raft.ticks` when an overdue snapshot last had to wait for a transfer. */
+  /** The value of `Raft.ticks` when an overdue snapshot last had to wait for a transfer or a receipt. */
   snapshotHeldAt: number = Number.NEGATIVE_INFINITY;
+  /** When a snapshot was last being written, on the member's clock. */
+  snapshotWrittenAt: number = Number.NEGATIVE_INFINITY;
   /** The last applied index that `sinceSnapshot` includes. */
   counted: Index;
 

@@ -180,6 +180,19 @@ describe('the bounds checker', () => {
     expect([run.sinceSnapshot.count, run.isSnapshotDue]).toEqual([5, false]);
   });
 
+  it('invariant L6 catches a snapshot that waits for a receipt beyond five seconds (C43)', () => {
+    const settle = (now: number, isAwaitingReceipt: boolean) => () => {
+      const run = withLog(20, 0, 0, { home: { isAwaitingReceipt, clock: { now: () => now } } });
+      run.counted = 0;
+      run.isSnapshotDue = true;
+      run.snapshotWrittenAt = 0;
+      checkerWith({}, { snapshots: { entries: 10, bytes: 1_000_000 } }).settled(run);
+    };
+    expect(settle(5000, true)).not.toThrow();
+    expect(settle(5001, true)).toThrow('takes no new one');
+    expect(settle(1, false)).toThrow('takes no new one');
+  });
+
   it('invariant L6 catches a member that reads ahead too far in a snapshot', () => {
     const options = { snapshotWindowBytes: 1_000, snapshotPartBytes: 100 };
     const settle =
