@@ -3,9 +3,8 @@ import type { Entry, NodeId } from '../core/types.ts';
 import { crc32c } from '../encoding/crc32c.ts';
 import type { PersonId } from '../ids.ts';
 import { type CommandPolicy, openCommandPolicy } from '../machine/apply/command-policy.ts';
-import type { CommandOutcome, MachineDefinition } from '../machine/machine.ts';
+import { type CommandOutcome, isReducer, type MachineDefinition } from '../machine/machine.ts';
 import { differenceOf } from '../machine/data/plain-difference.ts';
-import type { ReducerMachine } from '../machine/define/reducer.ts';
 import { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import { currentSeal } from '../machine/environment/rules-scope.ts';
 
@@ -91,7 +90,6 @@ export function outcomeOf<State, Command, Result>(
 ): Omit<Observation, 'checksum'> {
   const effect = replica.apply(entry, 'device');
   const verdict = effect?.kind === 'effect' ? effect.verdict : null;
-  const isReducer = (machine as Partial<ReducerMachine<State, Command, Result>>).apply !== undefined;
   const due = replica.running.nextDue.kind === 'scheduled' ? replica.running.nextDue : null;
-  return { verdict, state: isReducer ? replica.state : null, due };
+  return { verdict, state: isReducer(machine) ? replica.state : null, due };
 }

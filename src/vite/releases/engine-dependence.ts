@@ -2,17 +2,12 @@
  * Finds what a seal cannot make equal in all browsers, because it replaces neither operators nor values that a module
  * has computed while it loaded: `**`, an approximated function of `Math`, a saved `Temporal.Now`, and a formatter.
  */
+import { portableMath } from '../../machine/environment/portable-math.ts';
 import { intlServices } from '../../machine/environment/regional-intl.ts';
 import { type CodeFlow, isCall, keyOf } from './code-flow.ts';
 import { child, children, type Node } from './syntax.ts';
 
-/** The functions whose last digits the standard leaves to the engine. */
-export const approximatedFunctions: readonly string[] = [
-  ...['acos', 'acosh', 'asin', 'asinh', 'atan', 'atan2', 'atanh', 'cbrt', 'cos', 'cosh', 'exp'],
-  ...['expm1', 'hypot', 'log', 'log10', 'log1p', 'log2', 'pow', 'sin', 'sinh', 'tan', 'tanh'],
-];
-
-const approximated = new Set(approximatedFunctions.map((name) => `Math.${name}`));
+const approximated = new Set(Object.keys(portableMath).map((name) => `Math.${name}`));
 const formatters = new Set(intlServices.map((name) => `Intl.${name}`));
 
 const insideRules = 'inside `apply`, or in a function that it calls';
