@@ -25,15 +25,25 @@ export interface HeldReceiptInit extends PeerDeps {
   readonly append: (batch: CheckedBatch, proposer: NodeId) => boolean;
 }
 
-interface Held {
+interface SentReceipt {
   readonly batch: CheckedBatch;
   readonly proposer: NodeId;
   /** The entry that the receipt names. */
   readonly index: Index;
+}
+
+/** A receipt that this member took as the leader. */
+interface Offered extends SentReceipt {
+  readonly kind: 'offered';
   /** When to append it, on the monotonic clock. */
   readonly until: number;
   /** The value of `PeerReports.linkChanges` when the leader began to hold a receipt of this sender. */
   readonly linkChanges: number;
+}
+
+/** A receipt that another leader shared. It is appended as soon as this member leads, and nothing replaces it. */
+interface Inherited extends SentReceipt {
+  readonly kind: 'inherited';
 }
 
 /** A server pays for each row that it writes. */
@@ -41,7 +51,7 @@ const holdMs = { page: 1000, server: 2500 };
 
 export class HeldReceipt {
   readonly #init: HeldReceiptInit;
-  #held: Held | null = null;
+  #held: Offered | Inherited | null = null;
 
   constructor(init: HeldReceiptInit) {
     this.#init = init;
@@ -63,11 +73,12 @@ export class HeldReceipt {
     if (sender === 'stand-in' && lastChangeThrough(raft, raft.lastIndex) > index) return;
     // Nothing may replace a receipt from an earlier visit, or one that overrules. 1.0.0-rc.3 votes in the meantime.
     const mayWait = sender === 'author' && index >= batch.checkedAt && !peers.hasPeerWithoutReceipts;
-    const { until, linkChanges } = this.#held ?? {
+    const replaced = this.#held?.kind === 'offered' ? this.#held : null;
+    const { until, linkChanges } = replaced ?? {
       until: clock.now() + holdMs[peers.isAlwaysOn(id) ? 'server' : 'page'],
       linkChanges: peers.linkChanges,
     };
-    this.#held = { batch, proposer, index, until, linkChanges };
+    this.#held = { kind: 'offered', batch, proposer, index, until, linkChanges };
     if (!mayWait) this.release();
     else if (proposer === id) this.share();
   }
@@ -75,7 +86,7 @@ export class HeldReceipt {
   /** Keeps the receipt that the leader holds, in case this member succeeds it. */
   inherit(batch: CheckedBatch, proposer: NodeId): void {
     const index = receiptIn(batch)?.index;
-    if (index !== undefined) this.#held = { batch, proposer, index, until: Number.NEGATIVE_INFINITY, linkChanges: -1 };
+    if (index !== undefined) this.#held = { kind: 'inherited', batch, proposer, index };
   }
 
   /**
@@ -86,7 +97,7 @@ export class HeldReceipt {
     const held = this.#held;
     if (held === null) return;
     const isOutrun = this.#init.raft.lastIndex + entries - held.index >= maxReceiptLag;
-    if (held.proposer !== proposer || held.linkChanges < 0 || isOutrun) this.release();
+    if (held.kind === 'inherited' || held.proposer !== proposer || isOutrun) this.release();
   }
 
   /** Called after each event. */
@@ -94,7 +105,8 @@ export class HeldReceipt {
     const { raft, peers, alarm } = this.#init;
     const held = this.#held;
     if (held === null || raft.role !== 'leader') return;
-    if (held.linkChanges !== peers.linkChanges || alarm.hasPassed(held.until)) this.release();
+    if (held.kind === 'inherited' || held.linkChanges !== peers.linkChanges || alarm.hasPassed(held.until))
+      this.release();
   }
 
   /** Appends the receipt now, if this member leads. */
