@@ -1,7 +1,7 @@
 /** The options of a member, and their defaults. */
 import type { RaftOptions } from '../core/options.ts';
 import { type HistoryLimits, defaultHistoryLimits } from './commands/command-history.ts';
-import { type SnapshotOptions, defaultSnapshotOptions } from './snapshots/snapshot-options.ts';
+import { type SnapshotOptions, type UploadLimits, defaultSnapshotOptions } from './snapshots/snapshot-options.ts';
 import { RaftError } from '../errors.ts';
 import { maxCommandBytes } from '../machine/data/expanded-size.ts';
 import type { VoterPolicy } from '../transport/messages.ts';
@@ -73,8 +73,8 @@ export interface MemberOptions {
   readonly newcomersSkipLog?: boolean | undefined;
   /** The size of the largest snapshot that is held in memory for newcomers. Default: `maxLogBytes`. @internal */
   readonly maxImageBytes?: number | undefined;
-  /** The size of the largest state that a server stores after a quiet spell (K26). Default: none. @internal */
-  readonly maxUploadBytes?: number | undefined;
+  /** The largest states that a server stores after a quiet spell (K26). Default: it stores none. @internal */
+  readonly uploadLimits?: UploadLimits | undefined;
   /** Whether this member takes no vote (V15). @internal */
   readonly isGuest?: boolean | undefined;
   /** The ticks without use after which the leader of a visible group rests (E25). Default: never. */

@@ -34,7 +34,7 @@ export class NewcomerServices {
 
   constructor(init: NewcomerServicesInit) {
     const { id, peers, settings, electionTicks, isPersistent } = init;
-    const { newcomersSkipLog = false, maxLogBytes, maxImageBytes = maxLogBytes, maxUploadBytes, tickMs } = settings;
+    const { newcomersSkipLog = false, maxLogBytes, maxImageBytes = maxLogBytes, uploadLimits, tickMs } = settings;
     const timeoutTicks = patienceTimeouts * electionTicks;
     const local = new LocalImages(init);
     const isLogOnly = peers.isAlwaysOn(id);
@@ -48,13 +48,13 @@ export class NewcomerServices {
       ? new Newcomers({ ...init, source, local, maxBytes: maxImageBytes, timeoutTicks })
       : null;
     this.#upload =
-      peerState === null || maxUploadBytes === undefined
+      peerState === null || uploadLimits === undefined
         ? null
         : new QuietUpload({
             ...init,
             source: peerState,
             options: settings.snapshots,
-            maxBytes: maxUploadBytes,
+            limits: uploadLimits,
             tickMs,
           });
   }

@@ -5,7 +5,13 @@
 import type { Raft } from '../../core/raft.ts';
 import type { Index } from '../../core/types.ts';
 import type { Applier } from '../applier.ts';
-import { affordableBytes, partBytes, type SnapshotOptions } from './snapshot-options.ts';
+import {
+  affordableBytes,
+  earnedBytes,
+  partBytes,
+  type SnapshotOptions,
+  type UploadLimits,
+} from './snapshot-options.ts';
 import type { Snapshots } from './snapshots.ts';
 import type { DownloadedState } from './state-download.ts';
 import type { PeerState } from './state-sources.ts';
@@ -20,8 +26,7 @@ export interface QuietUploadInit {
   readonly source: PeerState;
   readonly receipts: Pick<Receipts, 'held'>;
   readonly options: SnapshotOptions;
-  /** The size of the largest state that is uploaded. */
-  readonly maxBytes: number;
+  readonly limits: UploadLimits;
   readonly tickMs: number;
 }
 
@@ -46,7 +51,7 @@ export class QuietUpload {
   }
 
   tick(): void {
-    const { raft, applier, snapshots, source, receipts, options, maxBytes, tickMs } = this.#init;
+    const { raft, applier, snapshots, source, receipts, options, limits, tickMs } = this.#init;
     const index = applier.lastChange;
     const now = raft.ticks * tickMs;
     if (index !== this.#lastCommand.index) this.#lastCommand = { index, at: now };
@@ -61,14 +66,18 @@ export class QuietUpload {
     this.#request = { index, at: now };
     // The page supplies only a state that has its receipt (C43).
     receipts.held.release();
-    const affordable = Math.min(maxBytes, affordableBytes(index - (raft.snapshot?.index ?? 0)));
-    source.obtain(index, affordable, (state) => state && this.#store(state));
+    const earned = Math.min(limits.maxBytes, earnedBytes(index - (raft.snapshot?.index ?? 0)));
+    source.obtain(index, Math.max(this.#usualBytes, earned), (state) => state && this.#store(state));
+  }
+
+  get #usualBytes(): number {
+    return Math.min(this.#init.limits.usualBytes, affordableBytes(0));
   }
 
   /** Stores the state of a page that leaves, if that page has sent or passed the receipt for exactly that state. */
   receiveOffer({ from, snapshot, offset, data }: SnapshotCopy): void {
-    const { raft, snapshots, receipts, options, maxBytes } = this.#init;
-    if (snapshot.bytes > Math.min(maxBytes, affordableBytes(0))) return;
+    const { raft, snapshots, receipts, options } = this.#init;
+    if (snapshot.bytes > this.#usualBytes) return;
     if (offset === 0) this.#offered = { id: snapshot.id, chunks: [], bytes: 0 };
     const offered = this.#offered;
     if (offered?.id !== snapshot.id || offered.bytes !== offset) return;
@@ -86,7 +95,7 @@ export class QuietUpload {
   #store({ source, snapshot, data }: DownloadedState): void {
     const chunks: Uint8Array[] = [];
     for (let offset = 0; offset < data.byteLength; offset += partBytes)
-      chunks.push(data.slice(offset, offset + partBytes));
+      chunks.push(data.subarray(offset, offset + partBytes));
     this.#init.snapshots.storeWithoutCompacting(source, snapshot, chunks);
   }
 }

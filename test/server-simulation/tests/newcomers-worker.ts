@@ -16,6 +16,7 @@ export interface NewcomerRun extends Omit<SiteInit, 'settings'> {
   readonly commands?: number;
   /** How often the page writes and pauses, and the server restarts, before all that. */
   readonly restarts?: number;
+  readonly maxGroupBytes?: number;
 }
 
 export interface NewcomerResult {
@@ -34,7 +35,7 @@ const raftOf = ({ board }: Page): Raft => board.control.replica().member.compone
 
 async function visit(scheduler: Scheduler, run: NewcomerRun): Promise<NewcomerResult> {
   const compaction = { entries: run.restarts === undefined ? 1000 : 20, trailingEntries: 2 };
-  const site = new HostedSite(scheduler, { ...run, settings: { maxGroupBytes: 1e6, compaction } });
+  const site = new HostedSite(scheduler, { ...run, settings: { maxGroupBytes: run.maxGroupBytes ?? 1e6, compaction } });
   const pause = (ms: number): Promise<unknown> => scheduler.until(() => false, ms);
   const ann = await site.createHosted();
   for (let restart = 0; restart < (run.restarts ?? 0); restart++) {

@@ -54,6 +54,16 @@ test.each([
   },
 );
 
+test.each<[Omit<NewcomerRun, 'page'>, boolean]>([
+  [{ commands: 100, stateBytes: 370_000 }, true],
+  [{ commands: 100, stateBytes: 380_000 }, false],
+  [{ commands: 50, stateBytes: 370_000 }, false],
+  [{ maxGroupBytes: 400_000, stateBytes: 45_000 }, true],
+  [{ maxGroupBytes: 400_000, stateBytes: 55_000 }, false],
+])('K26 a checkpoint has an eighth of the size limit, or three if commands pay for it: %j', async (run, isStored) => {
+  expect(await play({ page: 'leaves later', ...run })).toMatchObject({ hasServerSnapshot: isStored });
+});
+
 test('K28 a newcomer discards the log that it has had to run', async () => {
   expect(await play({ page: 'leaves later', stateBytes: 130_000 })).toMatchObject({
     hasText: false,

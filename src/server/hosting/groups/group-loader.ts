@@ -27,8 +27,13 @@ export type GroupInvite = Pick<DecodedInvite, 'access' | 'key'>;
 /** The longest retry delay after a full disk, which may have free space again soon. */
 const quickRetryMs = 5000;
 
-/** The largest share of `maxGroupBytes` that a page uploads as a checkpoint (K26, K27). */
-const uploadShare = 1 / 8;
+/**
+ * The largest shares of `maxGroupBytes` that a page uploads as a checkpoint (K26, K27). A store retains two snapshots,
+ * and `SizeLimit` frees the older one by a further upload. A checkpoint of the `usual` size is not worth that, so it
+ * may follow any command. A larger one must be paid for by commands. Two of the largest fill the store only to
+ * `nearShare`, and a Worker has the memory to receive one for every loaded group at once.
+ */
+const uploadShares = { usual: 1 / 8, max: 3 / 8 };
 
 /** The largest share of `maxGroupBytes` that compaction retains of the log. */
 const tailShare = 1 / 16;
@@ -139,7 +144,10 @@ export class GroupLoader {
       snapshots,
       serverTime,
       maxImageBytes: Math.min(defaultMemberOptions.maxLogBytes, 2 * maxGroupBytes),
-      maxUploadBytes: Math.floor(uploadShare * maxGroupBytes),
+      uploadLimits: {
+        usualBytes: Math.floor(uploadShares.usual * maxGroupBytes),
+        maxBytes: Math.floor(uploadShares.max * maxGroupBytes),
+      },
       // This replaces the member's Raft options as a whole, and the core's own defaults are faster.
       raft: { ...defaultMemberOptions.raft, trailingBytes, ...raft },
     };
