@@ -14,6 +14,9 @@ import { commandStatement, type Operation } from '../../src/features/access-cont
 import type { DeviceKeys, AccessPolicyInit } from '../../src/features/access-control/member/signed-commands.ts';
 import { simKeys, simAccessControl } from '../../toolkit/world/sim-access-control.ts';
 import type { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
+import { isReceiptSession } from '../../src/machine/log/disguises.ts';
+import { receiptAt } from '../../src/member/receipts/receipt-log.ts';
+import type { MemberMessage, Propose } from '../../src/transport/messages.ts';
 import { type Proposal, World } from './world.ts';
 import { proposeOperation, tableOf } from '../../src/features/access-control/member/access-policy.ts';
 
@@ -36,12 +39,16 @@ class Talk extends World<string[], string, string> {
   /** Returns the duration of each signature verification in milliseconds. Null means synchronous. */
   checkMs: (() => number) | null = null;
 
+  /** The member that has made each verification. */
+  readonly checkers: string[] = [];
+
   protected override usersOf(id: NodeId, clock: VirtualClock): AccessPolicyInit {
     const accessControl = simAccessControl(id, {
       generationAt: (index) => (index > (this.recoveredAt ?? Infinity) ? 'later' : ''),
     });
     const { keys } = accessControl;
     const check: DeviceKeys['check'] = (key, signature, statement, checked) => {
+      this.checkers.push(id);
       const ms = this.checkMs?.() ?? 0;
       const later = (signer: HostId | null): void => void clock.after(ms, () => checked(signer));
       keys.check(key, signature, statement, ms === 0 ? checked : later);
@@ -83,6 +90,12 @@ class Talk extends World<string[], string, string> {
     const { state } = this.member('A.1');
     for (const other of members) expect(other.state).toEqual(state);
     return state;
+  }
+}
+
+class SealedTalk extends Talk {
+  protected override sealing() {
+    return { region: () => ({ timeZone: 'UTC', locale: 'en-US' }) };
   }
 }
 
@@ -151,6 +164,37 @@ describe('access control', () => {
     group.clock.pass(500);
     expect(group.says(author, 'new')).toBe('owner');
     expect(group.agree()).toEqual([`${hostOf(author as NodeId)}: new`]);
+  });
+
+  test('C40 a member does not verify the receipt that it has signed, and the others do', () => {
+    const group = new SealedTalk();
+    group.begin();
+    const [author = ''] = group.followers();
+    group.says(author, 'one');
+    group.clock.pass(100);
+    group.checkers.length = 0;
+    const members = [...group.processes.values()].map(({ member }) => member);
+    group.clock.until(() => members.every(({ components }) => components.machine.receipt !== null), 'the receipt');
+    expect(group.checkers.toSorted()).toEqual([...group.processes.keys()].filter((name) => name !== author));
+  });
+
+  test('C40 a receipt with another digest than the signed one counts nowhere, not even at its sender', () => {
+    const group = new SealedTalk();
+    const leader = group.begin();
+    const [author = ''] = group.followers();
+    const isReceipt = (message: MemberMessage): message is Propose =>
+      message.kind === 'Propose' && isReceiptSession(message.session);
+    group.loses = isReceipt;
+    group.says(author, 'one');
+    group.clock.until(() => group.sent.some(isReceipt), 'the receipt to be sent');
+    const genuine = group.sent.find(isReceipt) ?? expect.fail();
+    const position = group.member(leader).status().lastIndex + 1;
+    const payloads = genuine.payloads.map((signed) => signed.with(-1, (signed.at(-1) ?? 0) ^ 1));
+    group.member(leader).receive({ ...genuine, payloads });
+    const members = [...group.processes.values()].map(({ member }) => member);
+    group.clock.until(() => members.every(({ appliedIndex }) => appliedIndex >= position), 'the forged receipt');
+    expect(receiptAt(group.member(author).components.raft, position)).not.toBeNull();
+    expect(members.map(({ components }) => components.machine.receipt)).toEqual([null, null, null]);
   });
 
   test('commands proposed offline are signed when they are sent, even after a restart', () => {

@@ -109,6 +109,7 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
       ...(accessControl && { accessControl }),
       options: this.#options,
       ...this.storedTimesOf(name),
+      ...this.sealing(),
       page: () => ({ isHidden: this.hidden.has(name), isPhone: this.phones.has(name) }),
       transport: {
         send: (to, message, lane) => this.send(name, to, message, lane),
@@ -135,6 +136,11 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
 
   /** Returns what a host would have stored about the group time. Without `carriedTimes`, C18 does not apply. */
   protected storedTimesOf(_name: string): Pick<MemberInit<State, Command, Result>, 'carriedTimes'> {
+    return {};
+  }
+
+  /** Returns the region with which members seal the group. Without one, it stays unsealed, and has no receipts. */
+  protected sealing(): Pick<MemberInit<State, Command, Result>, 'region'> {
     return {};
   }
 

@@ -417,3 +417,13 @@ test('C35 the leader sets the first version before the fence, and before no late
   expect(await entriesOf(() => group.propose(null))).toBe(4);
   expect(await entriesOf(() => group.setMinDurableCopies(0))).toBe(1);
 });
+
+test('C35 the fence waits if the log has no room for the first version, which it would otherwise set', async () => {
+  const tabs = new Tabs();
+  const group = await tabs.opened(tabs.open(0).create(first, signalingUrl, { autopilot: false }));
+  const { raft, machine } = group.control.replica().member.components;
+  await tabs.outcome(group.barrier());
+  vi.spyOn(raft, 'propose').mockReturnValueOnce({ accepted: false, reason: 'too-much-uncommitted' });
+  expect(await tabs.outcome(group.propose(null))).toBe(true);
+  expect(machine.version).toBe(1);
+});
