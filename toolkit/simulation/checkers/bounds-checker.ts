@@ -9,6 +9,7 @@ import { type AppendEntries, entryBytes, type Index, type NodeId } from '../../.
 import { defaultSessionLimits, type SessionLimits } from '../../../src/machine/apply/sessions.ts';
 import type { ProposalLimits } from '../../../src/member/member-options.ts';
 import { overdueMs } from '../../../src/member/receipts/receipt-check.ts';
+import { loggedReceiptIn } from '../../../src/member/receipts/receipt-log.ts';
 import type { SnapshotOptions } from '../../../src/member/snapshots/snapshot-options.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
 import type { Fail } from './violation.ts';
@@ -34,6 +35,8 @@ export class BoundsChecker {
   readonly #sentSnapshots = new WeakMap<MemberRun, Map<NodeId, Index>>();
   /** The total number of entries that leaders have appended. */
   replicated = 0;
+  /** How many of them are receipts. */
+  receipts = 0;
 
   constructor(fail: Fail, limits: SimulationLimits) {
     this.#fail = fail;
@@ -51,6 +54,7 @@ export class BoundsChecker {
         break;
       case 'Replicate':
         this.replicated++;
+        if (loggedReceiptIn(event.entry) !== null) this.receipts++;
         if (event.entry.kind === 'command') run.uncommitted.add(event.entry.index, entryBytes(event.entry));
         break;
       case 'SendSelfAppend':

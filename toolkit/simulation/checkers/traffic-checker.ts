@@ -23,6 +23,8 @@ interface Causes {
   readonly ticks: number;
   /** The number of entries that some member still had to receive. */
   readonly entries: number;
+  /** The number of receipts that some member still had to apply. Each may void the receipt of another member. */
+  readonly receipts: number;
   readonly reads: number;
   readonly operations: number;
   /** The number of heartbeat responses. Each may trigger a probe to a member with unacknowledged entries. */
@@ -120,7 +122,7 @@ function count(healed: LivenessGroup, load: ClientLoad, pass: () => void): strin
     unnotified: unnotifiedMembers(healed),
     snapshots: watcher.probes.get('snapshot-taken') ?? 0,
   };
-  const begun = { entries: watcher.bounds.replicated, reads: watcher.reads.begun };
+  const begun = { entries: watcher.bounds.replicated, receipts: watcher.bounds.receipts, reads: watcher.reads.begun };
   const behind = entriesBehind(healed);
   const { committed } = watcher.invariants;
   const fetched = observerProcesses(healed).reduce(
@@ -143,6 +145,7 @@ function count(healed: LivenessGroup, load: ClientLoad, pass: () => void): strin
     peers: group.processes.length - 1,
     ticks: Math.ceil((queue.now - before.at) / group.tickMs) + 1,
     entries: watcher.bounds.replicated - begun.entries + behind,
+    receipts: watcher.bounds.receipts - begun.receipts + behind,
     reads: watcher.reads.begun - begun.reads + underWay,
     operations: load.operations + watcher.dueCommands - before.operations + underWay,
     answers: counts.get('HeartbeatResponse') ?? 0,
@@ -223,6 +226,11 @@ function groupsOf({ group }: LivenessGroup): Groups {
         const repetitions = of.operations === 0 ? 0 : of.processes * Math.ceil(of.ticks / electionTicks);
         return of.operations + repetitions + refusals(of) + of.late;
       },
+    },
+    // An author sends one after each result, and again after another's. A leader sends its own to every voter (C41).
+    receipts: {
+      kinds: ['Receipt'],
+      most: (of) => Math.max(1, of.others) * (of.operations + of.receipts) + of.processes * of.receipts + of.late,
     },
     refusals: { kinds: ['ProposeRefused'], most: (of) => refusals(of) + of.late },
     // Each process reports its state to all others once a tick, if it has changed.

@@ -5,6 +5,7 @@ import type { Raft } from '../../../src/core/raft.ts';
 import type { TraceEvent, TraceListener } from '../../../src/core/trace.ts';
 import type { Index, Message, NodeId, PersistentState } from '../../../src/core/types.ts';
 import type { RaftError } from '../../../src/errors.ts';
+import { isReceiptSession } from '../../../src/machine/log/disguises.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { equalBytes } from '../../../src/realms.ts';
 import type { Batch } from '../../../src/storage/storage.ts';
@@ -31,11 +32,12 @@ export type MessageCounts = Map<CountedKind, number>;
 
 /**
  * A message kind for counting. `News` is a commit notification: an append that carries only the commit index and gets
- * no response.
+ * no response. `Receipt` is a proposal that carries a receipt instead of commands.
  */
-export type CountedKind = MemberMessage['kind'] | 'News';
+export type CountedKind = MemberMessage['kind'] | 'News' | 'Receipt';
 
 function kindOf(message: MemberMessage): CountedKind {
+  if (message.kind === 'Propose' && isReceiptSession(message.session)) return 'Receipt';
   return message.kind === 'AppendEntries' && message.needsNoAnswer === true ? 'News' : message.kind;
 }
 

@@ -7,6 +7,7 @@ import { describe, expect, it } from 'vitest';
 import type { Ready } from '../../../../src/core/effects.ts';
 import { Raft } from '../../../../src/core/raft.ts';
 import type { Message } from '../../../../src/core/types.ts';
+import { isReceiptSession } from '../../../../src/machine/log/disguises.ts';
 import { checkIdleTraffic, checkTraffic } from '../../../../toolkit/simulation/checkers/traffic-checker.ts';
 import { ViolationError } from '../../../../toolkit/simulation/checkers/violation.ts';
 import {
@@ -85,7 +86,7 @@ function underLoad(isDuplicated: (message: Message) => boolean): string | null {
   });
 }
 
-/** Adds a subscriber, which the short log leaves behind, so that it fetches snapshots in many small chunks. */
+/** Adds a subscriber as the count begins. The log is short, so it fetches a snapshot in many small chunks. */
 function withSubscriber(isDuplicated: (message: Message) => boolean): string | null {
   const { workload, healed } = groupThatRepeats(isDuplicated, (plan) => ({
     ...plan,
@@ -93,7 +94,6 @@ function withSubscriber(isDuplicated: (message: Message) => boolean): string | n
   }));
   const { group } = healed;
   group.addProcess(group.nameOf(4)).start();
-  group.pass(2_000);
   return violationOf(() => checkTraffic(healed, workload));
 }
 
@@ -119,6 +119,20 @@ describe('the traffic checker', () => {
     ['HeartbeatResponse', 'heartbeat responses'],
   ] as const)('invariant L7 catches a working group that sends every %s twice', (kind, name) => {
     expect(underLoad((message) => message.kind === kind)).toMatch(new RegExp(`L7 under load: \\d+ ${name}`));
+  });
+
+  it.each([
+    [true, 'receipts'],
+    [false, 'proposals'],
+  ])('invariant L7 counts receipts apart from commands, and catches repeated ones (%s)', (isReceipt, name) => {
+    const { workload, healed } = groupThatRepeats(() => false);
+    const { watcher } = healed.group;
+    const sent = watcher.sent.bind(watcher);
+    watcher.sent = (message) => {
+      const isRepeated = message.kind === 'Propose' && isReceiptSession(message.session) === isReceipt;
+      for (let copy = 0; copy < (isRepeated ? 20 : 1); copy++) sent(message);
+    };
+    expect(violationOf(() => checkTraffic(healed, workload))).toMatch(new RegExp(`L7 under load: \\d+ ${name}`));
   });
 
   it('invariant L7 accepts a commit notification that is resent after a full link has refused an append', () => {
