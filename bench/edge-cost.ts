@@ -127,8 +127,8 @@ async function measureRoom(meter: Meter, { rounds, burst, pace }: Plan): Promise
   await meter.count('command', burst, () => Promise.all([page.propose('item'), pause(50)]));
   await meter.asleep();
   await meter.count('idle', 1, () => pause(pace * 35_000));
-  // A later compaction deletes the command's row, which counts as a write.
-  return price + prices.rowsWritten;
+  // A later compaction deletes the rows of the command and its receipt, which counts as writing them.
+  return price + 2 * prices.rowsWritten;
 }
 
 /** Returns the price of a command. */
