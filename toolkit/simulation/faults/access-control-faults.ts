@@ -162,6 +162,8 @@ export class SimulatedUsers {
     const [writer] = table?.users.filter(isWriter) ?? [];
     const [device] = writer === undefined ? [] : (table?.devicesOf(writer.id) ?? []);
     if (device === undefined) return;
+    // A member that was started earlier may still be waiting for the state.
+    if (this.#group.processes.some((process) => isThere(process) && hostOf(process.id) === device)) return;
     this.#group.addProcess(`${device}.${this.#group.processes.length + 1}`).start();
   }
 
