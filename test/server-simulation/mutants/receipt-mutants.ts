@@ -17,7 +17,11 @@ export const receiptMutants: readonly ServerMutant[] = [
     breaks: ['durability'],
     focus: 'receipts',
     edits: [
-      { file: 'src/member/receipts/held-receipt.ts', right: 'held.proposer !== proposer || held', wrong: 'held' },
+      {
+        file: 'src/member/receipts/held-receipt.ts',
+        right: 'held.proposer !== proposer || isOutrun',
+        wrong: 'isOutrun',
+      },
     ],
   },
   {
