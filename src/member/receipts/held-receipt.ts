@@ -125,7 +125,7 @@ export class HeldReceipt {
     if (held === null || raft.role !== 'leader') return;
     for (const to of raft.configuration.voters) {
       if (to !== from)
-        transport.send(to, { kind: 'Propose', from, to, proposer: held.proposer, ...held.batch }, 'control');
+        transport.send(to, { ...held.batch, kind: 'Propose', from, to, proposer: held.proposer }, 'control');
     }
   }
 }
