@@ -14,9 +14,11 @@ const marks = (engine: string, more: object = {}) =>
     ...more,
   });
 
-async function meet(engines: string, more: object = {}) {
+const compacting = { snapshots: { threshold: 4, trailingEntries: 2 } };
+
+async function meet(engines: string, more: object = {}, options: object = {}) {
   collectWarnings();
-  const cluster = await openCluster({ machine: marks('x', more), members: engines.length });
+  const cluster = await openCluster({ machine: marks('x', more), members: engines.length, ...options });
   onTestFinished(() => cluster.close());
   const pages = cluster.members;
   await pages[0]?.propose('first');
@@ -79,6 +81,17 @@ describe('C42 a member that computes another result than its author', () => {
     expect(views()).toEqual(['ax', 'ax', 'ax']);
   });
 
+  test('C41 learns of it from the next leader, if the last one has left with her receipt', async () => {
+    const { cluster, ann, ben, cem } = await meet('xyyyy');
+    await cluster.wait(ann.group.members.transferLeadership(ben.group.memberId));
+    await ann.propose('a?');
+    await cluster.advance(200);
+    await cluster.isolate(ann);
+    await ben.close();
+    await cluster.advance(60_000);
+    expect(viewOf(cem)).toBe('DIVERGED');
+  });
+
   test('C43 stores no snapshot of that result', async () => {
     const { cluster, ann, ben } = await meet('xyx');
     await ann.propose('a?');
@@ -88,6 +101,31 @@ describe('C42 a member that computes another result than its author', () => {
     await cluster.advance(300);
     expect(partsOf(ben).raft.snapshot).toBe(snapshot);
   });
+
+  test('C43 stores none either while her receipt cannot commit', async () => {
+    const { cluster, ann, ben, cem } = await meet('xyx');
+    await cluster.wait(ann.group.members.transferLeadership(ben.group.memberId));
+    await ann.propose('a?');
+    await cluster.advance(200);
+    await Promise.all([ann.crash(), cem.crash()]);
+    await cluster.advance(2000);
+    const { snapshot } = partsOf(ben).raft;
+    void ben.group.snapshot().catch(() => undefined);
+    await cluster.advance(10_000);
+    expect(partsOf(ben).raft.snapshot).toBe(snapshot);
+  });
+});
+
+test('C42 an author who crashes at her result, and returns to a snapshot, keeps a copy', async () => {
+  const { cluster, ann, ben } = await meet('xxx', {}, compacting);
+  await cluster.wait(ann.group.members.transferLeadership(ben.group.memberId));
+  await ann.propose('a');
+  await ann.crash();
+  for (let i = 0; i < 20; i++) await ben.propose('b');
+  await cluster.advance(10_000);
+  await ann.reopen();
+  await cluster.advance(30_000);
+  expect(await cluster.wait(ann.group.listCopies())).toMatchObject([{ isComplete: true }]);
 });
 
 describe('C44 if nobody who is online has the saved state', () => {
@@ -105,6 +143,22 @@ describe('C44 if nobody who is online has the saved state', () => {
     await cluster.advance(30_000);
     expect(views()).toEqual(['ay', 'ay', 'ay']);
     expect(await cluster.wait(ann.group.listCopies())).toHaveLength(1);
+  });
+
+  test('the author keeps a copy if a snapshot skips the receipt that overrules her', async () => {
+    const { cluster, ann, ben, views } = await meet('xyy', {}, compacting);
+    await ann.propose('a?');
+    while (partsOf(ann).receipts.sender.isOwing) await cluster.advance(1);
+    await ann.close();
+    await cluster.advance(60_000);
+    await cluster.wait(ben.group.acceptReplay());
+    for (let i = 0; i < 20; i++) await ben.propose('b');
+    await cluster.advance(10_000);
+    expect(receiptsOf(ben)).not.toContain('overruling');
+    await ann.reopen();
+    await cluster.advance(30_000);
+    expect(views()[0]).toMatch(/^ay,b/);
+    expect(await cluster.wait(ann.group.listCopies())).toMatchObject([{ isComplete: true }]);
   });
 
   test('an editor may not accept', async () => {

@@ -2,9 +2,8 @@
 import type { Entry } from '../../core/types.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import { haveSameHost } from '../../ids.ts';
-import { decodeEntry } from '../../machine/log/entries.ts';
 import type { Member } from '../../member/member.ts';
-import { loggedReceiptIn, receiptFor } from '../../member/receipts/receipt-log.ts';
+import { commandsOfHost, loggedReceiptIn, receiptAt, receiptFor } from '../../member/receipts/receipt-log.ts';
 import type { CopyCause, LostEntries } from '../../storage/retained-log.ts';
 
 type AnyMember = Member<unknown, never, unknown>;
@@ -20,13 +19,15 @@ interface KeptResults {
  * @param member has replaced the log's member, and has caught up
  */
 export function resultsToKeep(context: FeatureContext, member: AnyMember, log: readonly Entry[]): KeptResults | null {
-  const { receipt } = member.components.machine;
-  const isOverruled = receipt?.sender === 'overruling' && receipt.position > (log.at(-1)?.index ?? 0);
-  if (isOverruled && !haveSameHost(receipt.proposer, member.id)) {
+  const { raft, machine } = member.components;
+  const isOverruled = machine.overruledAt > (log.at(-1)?.index ?? 0);
+  const receipt = isOverruled ? receiptAt(raft, machine.overruledAt) : null;
+  if (receipt !== null && !haveSameHost(receipt.proposer, member.id)) {
     void context.replacements.overruled(`${receipt.index}:${receipt.digest}`);
     return { cause: 'contradicted', lost: { indexes: [], isComplete: false } };
   }
-  return hasSkippedResult(member, log) ? { cause: 'unconfirmed', lost: { indexes: [], isComplete: true } } : null;
+  const isSkipped = (isOverruled && receipt === null) || hasSkippedResult(member, log);
+  return isSkipped ? { cause: 'unconfirmed', lost: { indexes: [], isComplete: true } } : null;
 }
 
 /**
@@ -34,17 +35,14 @@ export function resultsToKeep(context: FeatureContext, member: AnyMember, log: r
  * applies that command itself, a receipt shows whether the result is lost.
  */
 function hasSkippedResult({ id, components }: AnyMember, log: readonly Entry[]): boolean {
-  const { raft, receipts } = components;
-  const isOwn = (entry: Entry): boolean => {
-    const { content, head } = decodeEntry(entry) ?? {};
-    return content?.kind === 'command' && !!head?.proposer && haveSameHost(head.proposer, id);
-  };
+  const { raft, machine, receipts } = components;
+  const own = commandsOfHost(log, id, machine).at(-1);
   // A recovery drops the receipts that it has not found, and those of a merged history.
   const isKeptReceipt = (entry: Entry): boolean =>
     loggedReceiptIn(entry) !== null &&
     (entry.index <= raft.startIndex || raft.entryAt(entry.index)?.term === entry.term);
-  const last = log.findLast((entry) => isOwn(entry) || isKeptReceipt(entry));
-  if (last === undefined || !isOwn(last) || !receipts.check.isActive) return false;
+  const last = log.findLast((entry) => entry === own || isKeptReceipt(entry));
+  if (last === undefined || last !== own || !receipts.check.isActive) return false;
   const sender = raft.entryAt(last.index)?.term === last.term ? receiptFor(raft, last.index)?.proposer : undefined;
   // The stored member that follows one that has differed may stop too, and then copies a later snapshot.
   const isSkipped = (raft.snapshot?.index ?? 0) >= last.index || receipts.check.hasDiffered;

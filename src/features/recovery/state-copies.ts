@@ -7,10 +7,9 @@ import type { AnyReplica, GroupFeature } from '../../host/feature.ts';
 import { randomOf, unsharedLock } from '../../host/platform.ts';
 import type { GroupId } from '../../ids.ts';
 import { decodeEntry } from '../../machine/log/entries.ts';
-import type { SharedDatabase } from '../../storage/cross-tab-database.ts';
-import { storeOf } from '../../storage/database.ts';
 import type { CopyCause } from '../../storage/retained-log.ts';
 import { storeCopy } from './new-generation.ts';
+import { copyLogOf } from './running-log.ts';
 
 /** Pages with correct rules make these copies too, and no user decides about them, so their number needs a limit. */
 const maxUnconfirmedCopies = 3;
@@ -44,9 +43,12 @@ export async function keepCopy(
   const { database } = platform;
   const digest = replica.member.components.storage.digestSlot?.digest ?? null;
   const latest = await database.group(record.group);
-  const log = latest && (await (database as Partial<SharedDatabase>).committed?.(storeOf(latest)));
-  if (!log) throw new RaftError('STORAGE_CORRUPT', "this member's store is missing");
-  const entries = beforeReceipt(log.state.entries, Math.max(through, log.state.snapshot?.index ?? 0));
+  if (latest === null) throw new RaftError('STORAGE_CORRUPT', "this member's store is missing");
+  const log = await copyLogOf(replica.member);
+  const { snapshot, hardState } = log.state;
+  // A page that crashes just after a result has stored its entry, but not yet the commit index.
+  const shown = log.state.entries.filter(({ index }) => cause === 'unconfirmed' || index <= hardState.commit);
+  const entries = beforeReceipt(shown, Math.max(through, snapshot?.index ?? 0));
   // The group has all of these commands, but may lack their effect. That is a loss only once it is known.
   const lost = { indexes: [], isComplete: cause === 'unconfirmed' };
   const content = { state: { ...log.state, entries }, read: log.read, lost, digest, isLateDigest: false, cause };

@@ -173,7 +173,9 @@ export class EntryPhases<State, Command, Result> {
   #recordReceipt({ index }: Entry, { proposer }: DecodedHeader, receipt: Receipt, author: Author | undefined): void {
     const { policy } = this.#state;
     const isAllowed = receipt.sender === 'overruling' ? policy.mayUpgrade(author) : policy.mayWrite(author);
-    if (isAllowed && proposer !== null) this.#state.receipt = { ...receipt, position: index, proposer };
+    if (!isAllowed || proposer === null) return;
+    this.#state.receipt = { ...receipt, position: index, proposer };
+    if (receipt.sender === 'overruling') this.#state.overruledAt = index;
   }
 
   #fence(content: Proposed, index: Index): CommandResult<Result> {

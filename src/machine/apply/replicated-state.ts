@@ -3,6 +3,7 @@ import type { CommandPolicy } from './command-policy.ts';
 import type { RunningVersion } from './running-version.ts';
 import type { Sessions } from './sessions.ts';
 import type { LoggedReceipt } from '../log/receipt.ts';
+import type { Index } from '../../core/types.ts';
 
 export interface ReplicatedState<State, Command, Result> {
   readonly running: RunningVersion<State, Command, Result>;
@@ -16,4 +17,6 @@ export interface ReplicatedState<State, Command, Result> {
   hasSeenAccessControl: boolean;
   /** The last receipt that this member has applied, of a sender who may send it. Snapshots do not have it. */
   receipt: LoggedReceipt | null;
+  /** The entry of the last receipt that overrules, or 0. It tells the receiver of a snapshot what that skips. */
+  overruledAt: Index;
 }

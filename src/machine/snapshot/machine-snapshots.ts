@@ -10,7 +10,8 @@ import type { DigestWork } from './state-digest.ts';
 type AnyState = ReplicatedState<unknown, unknown, unknown>;
 
 /** Encodes the two sections that do not depend on the application: the header and the sessions. */
-export function encodeShared({ running, sessions, policy, time, minDurableCopies }: AnyState): readonly Uint8Array[] {
+export function encodeShared(state: AnyState): readonly Uint8Array[] {
+  const { running, sessions, policy, time, minDurableCopies, overruledAt } = state;
   const header = {
     time,
     version: running.version,
@@ -20,6 +21,7 @@ export function encodeShared({ running, sessions, policy, time, minDurableCopies
     dueSince: running.dueSince,
     streak: running.schedule.streak,
     sealing: running.sealing.state,
+    overruledAt,
   };
   return [encodeSnapshotHeader(header, policy), sessions.encode()];
 }
@@ -80,6 +82,7 @@ export function snapshotRestorer(state: AnyState, index?: Index): Restorer<void>
       if (head.policy !== null) policy.restore(head.policy);
       state.time = head.time;
       state.minDurableCopies = head.minimum;
+      state.overruledAt = head.overruledAt;
       running.restored(instance, head);
     },
   };

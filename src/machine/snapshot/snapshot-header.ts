@@ -7,6 +7,7 @@ import { mayRequired, upgradeRequired } from '../apply/group-version.ts';
 import { maxVersion } from '../log/log-command.ts';
 import type { Streak } from '../apply/schedule.ts';
 import { decodeSeal, encodeSeal } from '../environment/seal.ts';
+import type { Index } from '../../core/types.ts';
 
 /**
  * The snapshot format version. A snapshot with access control uses this number plus one, and appends the access-control
@@ -27,6 +28,8 @@ export interface SnapshotHeader {
   readonly dueSince: number | null;
   readonly streak: Streak | null;
   readonly sealing: SealState;
+  /** See `ReplicatedState.overruledAt`. Only the header of a fenced group stores it. */
+  readonly overruledAt: Index;
 }
 
 export function encodeSnapshotHeader(
@@ -60,8 +63,10 @@ const unusedStreak: Streak = { at: 0, length: 1, last: '-', marker: '-', isLastR
  * C34: pages of 1.0.0-rc.2 halt at a third unknown form. Its servers read on, and would take the snapshot for damaged
  * if a field that they know had another type. The true values therefore follow all of those.
  */
-function fencedTailOf({ form, minimum, dueSince, streak, sealing }: SnapshotHeader): readonly unknown[] {
-  const released = [haltingForm, minimum, haltingForm, minimum, dueSince ?? maxVersion, ...streakFields(unusedStreak)];
+function fencedTailOf({ form, minimum, dueSince, streak, sealing, overruledAt }: SnapshotHeader): readonly unknown[] {
+  // 1.0.0-rc.3 ignores this streak, and writes a zero where the index is.
+  const carrier = { ...unusedStreak, at: overruledAt };
+  const released = [haltingForm, minimum, haltingForm, minimum, dueSince ?? maxVersion, ...streakFields(carrier)];
   const seal = sealing.kind === 'sealed' ? encodeSeal(sealing.seal) : null;
   if (sealing.kind === 'open' || !sealing.hasStrictFence)
     return [...released, form, seal, dueSince, ...streakFields(streak)];
@@ -101,7 +106,10 @@ export function readSnapshotHeader(section: Uint8Array, own: number, canRestoreP
   const minimum = fields.remaining > 0 ? fields.integerOrNull() : firstMinimum;
   const dueSince = fields.remaining > 0 ? fields.integer(1, maxVersion) : null;
   const streak = fields.remaining > 0 ? readStreak(fields) : null;
-  const rest = fields.remaining > 0 ? readFencedTail(fields) : { form, dueSince, streak, sealing: open };
+  const rest =
+    fields.remaining > 0
+      ? { ...readFencedTail(fields), overruledAt: streak?.at ?? 0 }
+      : { form, dueSince, streak, sealing: open, overruledAt: 0 };
   const newest = Math.max(version ?? 0, rest.form);
   if (newest > own) throw upgradeRequired(newest, own);
   if (hasPolicy && !canRestorePolicy) throw mayRequired(version ?? rest.form);

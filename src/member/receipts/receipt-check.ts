@@ -20,6 +20,7 @@ import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import type { PeerDeps } from '../peer-reports.ts';
 import type { Alarm } from './alarm.ts';
 import { type RecentState, RecentStates } from './recent-states.ts';
+import { commandsOfHost, hasUnappliedReceipt } from './receipt-log.ts';
 
 /** A receipt that this member's state contradicts. */
 export interface Contradiction {
@@ -134,6 +135,19 @@ export class ReceiptCheck {
     return this.#reported > this.confirmed;
   }
 
+  /** Whether the stored log has a command of this browser beyond the stored commit index, as after a crash. */
+  get hasStoredCommand(): boolean {
+    const { id, raft, machine } = this.#init;
+    const length = Math.max(0, this.#lastStored - raft.appliedIndex);
+    const unapplied = Array.from({ length }, (_, i) => raft.entryAt(raft.appliedIndex + 1 + i) ?? []).flat();
+    return commandsOfHost(unapplied, id, machine).length > 0;
+  }
+
+  /** Whether this member has had a state of the group, unlike a newcomer that is still replaying. */
+  get hadState(): boolean {
+    return this.#lastStored > 0 || this.matched !== null;
+  }
+
   /** Whether the store must keep the state's digest. A secondary tab has no store, so this also covers its results. */
   get needsStoredDigest(): boolean {
     return !this.isActive || Math.max(this.lastOwn, this.#lastShown) > this.confirmed;
@@ -210,8 +224,8 @@ export class ReceiptCheck {
       if (receipt.sender !== 'overruling') this.#overrule();
     } else {
       this.hasDiffered = true;
-      const hadState = this.#lastStored > 0 || this.matched !== null;
-      const hasLost = (this.hasUnconfirmedResult && receipt.proposer !== this.#init.id) || (isOverruled && hadState);
+      const hasLost =
+        (this.hasUnconfirmedResult && receipt.proposer !== this.#init.id) || (isOverruled && this.hadState);
       const lostKey = hasLost ? `${own.from}:${digest}` : null;
       this.mustResume = false;
       this.contradiction = {
@@ -280,9 +294,12 @@ export class ReceiptCheck {
   /** Ends the confirmations that are decided. Called after each event. */
   answer(): void {
     if (!this.isAwaited) return;
+    const { raft, alarm } = this.#init;
     const isRight = this.contradiction === null;
     const isDecided = ({ index, at }: Change): boolean =>
-      !isRight || index <= this.confirmed || this.isAlone || this.#init.alarm.hasPassed(at + overdueMs);
+      !isRight ||
+      index <= this.confirmed ||
+      ((this.isAlone || alarm.hasPassed(at + overdueMs)) && !hasUnappliedReceipt(raft));
     const decided = this.#waiting.filter(isDecided);
     this.#waiting = this.#waiting.filter((waiting) => !decided.includes(waiting));
     for (const { done } of decided) done(isRight);

@@ -3,6 +3,8 @@ import type { Raft } from '../../core/raft.ts';
 import type { Entry, Index, NodeId } from '../../core/types.ts';
 import { decodeEntry, mayChangeState } from '../../machine/log/entries.ts';
 import { type LoggedReceipt, mayBeReceipt } from '../../machine/log/receipt.ts';
+import { haveSameHost } from '../../ids.ts';
+import type { SessionId } from '../../machine/log/log-command.ts';
 
 type Log = Pick<Raft, 'entryAt' | 'lastIndex'>;
 
@@ -37,6 +39,35 @@ export function wouldCount(log: Log, index: Index, proposer: NodeId): boolean {
     if (log.entryAt(later) === undefined || voids(receiptAt(log, later), index, proposer)) return false;
   }
   return true;
+}
+
+/** Returns whether the log has a receipt that has yet to confirm or refute a state which is already applied. */
+export function hasUnappliedReceipt(log: Log & Pick<Raft, 'appliedIndex'>): boolean {
+  const { appliedIndex, lastIndex } = log;
+  for (let position = Math.min(lastIndex, appliedIndex + maxReceiptLag); position > appliedIndex; position--) {
+    if ((receiptAt(log, position)?.index ?? Infinity) <= appliedIndex) return true;
+  }
+  return false;
+}
+
+/**
+ * Returns the commands that the tabs of the browser of member `id` have proposed.
+ * @param machine knows the sessions that began before `entries`, since only a first command names its proposer
+ */
+export function commandsOfHost(
+  entries: readonly Entry[],
+  id: NodeId,
+  machine: { proposerOf(session: SessionId): NodeId | null },
+): readonly Entry[] {
+  const opened = new Map<SessionId, NodeId>();
+  return entries.filter((entry) => {
+    const decoded = decodeEntry(entry);
+    if (decoded === null) return false;
+    const { session, proposer } = decoded.head;
+    if (proposer !== null) opened.set(session, proposer);
+    const sender = opened.get(session) ?? machine.proposerOf(session);
+    return decoded.content.kind === 'command' && sender !== null && haveSameHost(sender, id);
+  });
 }
 
 function isChangeAt(log: Log, index: Index): boolean {

@@ -7,7 +7,7 @@
  * - `ReceiptCheck` compares it on every member, and stops one that differs.
  */
 import type { Clock } from '../../clock.ts';
-import type { NodeId } from '../../core/types.ts';
+import type { Index, NodeId } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { haveSameHost } from '../../ids.ts';
 import { editHint } from '../../machine/machine.ts';
@@ -92,6 +92,17 @@ export class Receipts {
     return (
       !isReadOnly() && !raft.configuration.readers.includes(id) && (author === undefined || author?.role === 'owner')
     );
+  }
+
+  /**
+   * Returns whether another member's snapshot may lack a result that this browser has shown, although no receipt will
+   * say so: because the result has none yet, or because the snapshot skips one that overrules.
+   * @param overruledAt the last such receipt before the snapshot
+   */
+  mayLoseResult(overruledAt: Index): boolean {
+    const { check, sender } = this;
+    if (sender.hasStoredDigest || check.hasUnconfirmedResult) return true;
+    return check.isActive && (check.hasStoredCommand || (check.hadState && overruledAt > this.#init.raft.appliedIndex));
   }
 
   /** See `MemberStatus.replayDifference`. Defined while this member is stopped. */

@@ -8,7 +8,7 @@
  *
  * A restart may come before either end. The host then passes the key of the state to the next instance.
  */
-import type { Index } from '../../core/types.ts';
+import type { Index, Snapshot } from '../../core/types.ts';
 
 export interface DivergenceListener {
   /** Called when the state is found to differ. Equal states at one place in the log have equal keys. */
@@ -17,7 +17,7 @@ export interface DivergenceListener {
   kept(): void;
   /** Called before a snapshot replaces the state. Must call `proceed` later, also if nothing could be stored. */
   givenUp(key: string, proceed: () => void): void;
-  /** Like `givenUp`, for a state with results that no receipt has confirmed or contradicted. */
+  /** Like `givenUp`, for a state whose results the snapshot may or may not have. */
   skipped(proceed: () => void): void;
 }
 
@@ -39,11 +39,11 @@ type Phase =
 export class DivergentState {
   #phase: Phase = { kind: 'agreeing' };
   #listener: DivergenceListener | null = null;
-  readonly #isUnconfirmed: () => boolean;
+  readonly #mayLoseResult: (snapshot: Snapshot) => boolean;
 
-  /** @param isUnconfirmed returns whether the store has a digest that has not reached the log */
-  constructor(isUnconfirmed: () => boolean) {
-    this.#isUnconfirmed = isUnconfirmed;
+  /** @param mayLoseResult returns whether a snapshot skips the entries that would show the loss of a result */
+  constructor(mayLoseResult: (snapshot: Snapshot) => boolean) {
+    this.#mayLoseResult = mayLoseResult;
   }
 
   /** Identifies the state while it is known to differ, and has not been given up; otherwise null. */
@@ -76,9 +76,9 @@ export class DivergentState {
   }
 
   /** Calls `adopt` when a snapshot may replace the stored state: at once, unless that state may differ. */
-  beforeSnapshot(adopt: () => void): void {
+  beforeSnapshot(snapshot: Snapshot, adopt: () => void): void {
     const phase = this.#phase;
-    if (this.#listener === null || (phase.kind === 'agreeing' && !this.#isUnconfirmed())) {
+    if (this.#listener === null || (phase.kind === 'agreeing' && !this.#mayLoseResult(snapshot))) {
       adopt();
     } else if (phase.kind === 'giving-up') {
       phase.waiting.push(adopt);

@@ -18,7 +18,6 @@ import type { Storage } from '../../storage/storage.ts';
 import type { CopySnapshot, SnapshotCopy } from '../../transport/messages.ts';
 import type { Transport } from '../../transport/transport.ts';
 import type { DivergentState } from './divergent-state.ts';
-import type { OriginCheck } from './origin-check.ts';
 import type { SnapshotDamage } from './snapshot-damage.ts';
 
 export interface SnapshotCopierInit {
@@ -29,7 +28,8 @@ export interface SnapshotCopierInit {
   readonly random: Random;
   readonly damage: SnapshotDamage;
   readonly divergentState: Pick<DivergentState, 'beforeSnapshot'>;
-  readonly originCheck: () => Pick<OriginCheck, 'accepts' | 'applied' | 'restored'> | undefined;
+  /** Returns whether a chunk may be stored. Chunks must be passed in order. */
+  readonly accepts: (snapshot: Snapshot, offset: number, data: Uint8Array) => boolean;
   /** Returns the connected members from which a snapshot can be requested, after `timeouts` failed transfers. */
   readonly sources: (timeouts: number) => readonly NodeId[];
   /** The number of ticks without progress after which a transfer is abandoned. */
@@ -310,8 +310,8 @@ export class SnapshotCopier {
 
   /** Stages a chunk, then requests the next chunk or finishes. The store verifies the checksum after the last chunk. */
   #store(transfer: Transfer, snapshot: Snapshot, data: Uint8Array): void {
-    const { storage, react, originCheck, divergentState } = this.#init;
-    if (originCheck()?.accepts(snapshot, transfer.offset, data) === false) {
+    const { storage, react, accepts, divergentState } = this.#init;
+    if (!accepts(snapshot, transfer.offset, data)) {
       letTimeOut(transfer);
       return;
     }
@@ -341,7 +341,7 @@ export class SnapshotCopier {
       }
       // The snapshot has arrived, so the member must not stop waiting for it now.
       transfer.isResponsive = true;
-      divergentState.beforeSnapshot(() => staged(null));
+      divergentState.beforeSnapshot(snapshot, () => staged(null));
     });
   }
 

@@ -36,7 +36,7 @@ describe.each(['built-in', 'custom'])('a copy in a %s database', (kind) => {
     const database = new MemoryDatabase({ host: hostId(0), keys });
     const storage = database.storage(copy.group);
     await loadFrom(storage);
-    const fields = { time: 0, version: 1, form: 1, minimum: null, dueSince: null, streak: null };
+    const fields = { time: 0, version: 1, form: 1, minimum: null, dueSince: null, streak: null, overruledAt: 0 };
     const header = encodeSnapshotHeader(
       { ...fields, sealing: { kind: 'open' }, policy: table?.encode() ?? null },
       { erasedAt: 5 },

@@ -24,7 +24,7 @@ function copyInto(kinds: readonly Entry['kind'][]): readonly Snapshot[] {
     random: seededRandom(1),
     sources: () => [page],
     options: {},
-    originCheck: () => undefined,
+    accepts: () => true,
     divergentState: new DivergentState(() => false),
     damage: { coveredIndex: 0, unreadable: null },
     react: (action: () => void) => action(),
