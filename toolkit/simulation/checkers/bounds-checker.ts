@@ -148,6 +148,9 @@ export class BoundsChecker {
     this.#checkSessions(run);
     if (raft.snapshot !== run.snapshot) this.#checkCompacted(run);
     if (home.isKeepingSnapshot) run.snapshotWrittenAt = home.clock.now();
+    // A staged snapshot may wait for its receipt, but only until that is overdue (C43).
+    if (home.isAwaitingReceipt && home.clock.now() - run.snapshotWrittenAt <= overdueMs)
+      run.snapshotHeldAt = raft.ticks;
     if (raft.appliedIndex !== run.counted) this.#checkSnapshotDue(run);
     if (home.bytesBeingRead > this.#limits.raft.snapshotWindowBytes) this.#checkReading(run);
   }
@@ -211,10 +214,7 @@ export class BoundsChecker {
     run.isSnapshotDue = count >= snapshotsDue * entries || size >= bytesDue;
     // Fail only on the second check: the last applied entry may be observed before the machine has received it.
     if (!run.isSnapshotDue || !wasDue || home.isOutdated === true) return;
-    // A staged snapshot may wait for its receipt, but only until that is overdue (C43).
-    const waitedMs = home.clock.now() - run.snapshotWrittenAt;
-    const mayAwaitReceipt = home.isAwaitingReceipt && waitedMs <= overdueMs;
-    if (mayAwaitReceipt || firstBeingSent(run) < Number.POSITIVE_INFINITY) {
+    if (firstBeingSent(run) < Number.POSITIVE_INFINITY) {
       run.snapshotHeldAt = raft.ticks;
       return;
     }

@@ -182,7 +182,7 @@ describe('the bounds checker', () => {
 
   it('invariant L6 catches a snapshot that waits for a receipt beyond five seconds (C43)', () => {
     const settle = (now: number, isAwaitingReceipt: boolean) => () => {
-      const run = withLog(20, 0, 0, { home: { isAwaitingReceipt, clock: { now: () => now } } });
+      const run = withLog(20, 0, 0, { home: { isAwaitingReceipt, clock: { now: () => now } }, raft: { ticks: 0 } });
       run.counted = 0;
       run.isSnapshotDue = true;
       run.snapshotWrittenAt = 0;
