@@ -92,6 +92,24 @@ describe('C42 a member that computes another result than its author', () => {
     expect(viewOf(cem)).toBe('DIVERGED');
   });
 
+  test('C41 builds nothing on it after it has left with her receipt, and without a successor', async () => {
+    const { cluster, ann, ben, views } = await meet('xy');
+    await cluster.wait(ann.group.members.transferLeadership(ben.group.memberId));
+    await cluster.wait(ben.group.members.demote(ann.group.memberId));
+    await ann.propose('a?');
+    await cluster.advance(200);
+    await cluster.isolate(ann);
+    await ann.crash();
+    await ben.close();
+    await cluster.heal();
+    await ben.reopen();
+    await cluster.advance(10_000);
+    expect(views()).toEqual(['DIVERGED']);
+    await ann.reopen();
+    await cluster.advance(30_000);
+    expect(views()).toEqual(['ax', 'ax']);
+  });
+
   test('C43 stores no snapshot of that result', async () => {
     const { cluster, ann, ben } = await meet('xyx');
     await ann.propose('a?');

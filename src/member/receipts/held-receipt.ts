@@ -62,6 +62,12 @@ export class HeldReceipt {
     return this.#held !== null && this.#init.raft.role === 'leader';
   }
 
+  /** The receipt of another member that this leader holds. */
+  get ofOther(): Receipt | null {
+    const held = this.isHolding ? this.#held : null;
+    return held === null || held.proposer === this.#init.id ? null : receiptIn(held.batch);
+  }
+
   /** Takes a receipt as the leader. One that would not count is dropped, and its sender names a later state. */
   offer(batch: CheckedBatch, proposer: NodeId): void {
     const { id, raft, peers, clock, mayWrite } = this.#init;

@@ -23,6 +23,7 @@ import { type DigestWork, StateHasher } from '../../machine/snapshot/state-diges
 import type { DigestSlot, StoredDigest } from '../../storage/storage.ts';
 import { decodeEntry } from '../../machine/log/entries.ts';
 import { loggedReceiptIn, voids } from '../receipts/receipt-log.ts';
+import type { Receipt } from '../../machine/log/receipt.ts';
 
 /** The hashing steps per tick. */
 const stepsInTick = 4096;
@@ -287,6 +288,11 @@ export class ReplayCheck {
   leave(): void {
     this.#record();
     this.#advance(stepsAtOnce);
+  }
+
+  /** Replaces the stored digest with a receipt that the log lacks, so that the next instance sends it (C41). */
+  keep({ index, time, form, digest }: Receipt): void {
+    this.#init.slot.digest = { index, time, form, digest, substitute: 0 };
   }
 
   /** Completes the comparison without a pause. Returns the index up to which the replay is confirmed, if any. */
