@@ -46,6 +46,7 @@ export class Results {
   readonly #now: () => number;
   #results: Result[] = [];
   readonly #accidents: (Accident & { readonly at: number })[] = [];
+  readonly #stops: { readonly author: Author; readonly at: number }[] = [];
   readonly #excused = new Map<Result, Excuse>();
   /** The results that were lost with an excuse. */
   readonly losses: Loss[] = [];
@@ -66,22 +67,39 @@ export class Results {
     this.#accidents.push({ ...accident, at: this.#now() });
   }
 
+  /** Records that a tab of the author has stopped. */
+  stopped(author: Author): void {
+    this.#stops.push({ author, at: this.#now() });
+  }
+
   /** Records that somebody has decided to give up the results since a time. */
   giveUp(since: number, excuse: Excuse): void {
     for (const result of this.#results) if (result.at >= since) this.#excused.set(result, excuse);
   }
 
+  #hasAccident({ author, at }: Result): boolean {
+    return this.#accidents.some(
+      (accident) =>
+        (accident.victim === author || accident.heldMs > 0) &&
+        at - tripMs <= accident.at &&
+        accident.at <= at + accident.heldMs + tripMs,
+    );
+  }
+
+  /** Returns whether the result has raced with an earlier one, whose author an accident had delayed until just then. */
+  #isOvertaken({ author, at }: Result): boolean {
+    const isAtOnce = this.#stops.some((stop) => stop.author === author && at <= stop.at && stop.at <= at + tripMs);
+    const rival = this.#results.findLast((other) => other.author !== author && other.at < at);
+    return isAtOnce && rival !== undefined && this.#hasAccident(rival);
+  }
+
   #excuseOf(result: Result): Excuse | undefined {
     const { author, at } = result;
-    const isHit = (accident: Accident & { readonly at: number }): boolean =>
-      (accident.victim === author || accident.heldMs > 0) &&
-      at - tripMs <= accident.at &&
-      accident.at <= at + accident.heldMs + tripMs;
     const isRival = (other: Result): boolean => other.author !== author && Math.abs(other.at - at) <= tripMs;
     if (this.#excused.has(result)) return this.#excused.get(result);
-    if (this.#accidents.some(isHit)) return 'accident';
+    if (this.#hasAccident(result)) return 'accident';
     if (author === this.backend) return undefined;
-    if (this.#results.some(isRival)) return 'race';
+    if (this.#results.some(isRival) || this.#isOvertaken(result)) return 'race';
     return this.backend === null ? undefined : 'backend';
   }
 

@@ -67,7 +67,7 @@ export class Sitting {
   }
 
   #opened(group: MarksGroup): void {
-    const { report, plan } = this.#circle;
+    const { report, results, plan } = this.#circle;
     report.tell(`${this.name} has opened the group with ${lastOf(group.state.marks)}`);
     this.group = group;
     let wasStopped = false;
@@ -79,6 +79,7 @@ export class Sitting {
       report.tell(`${this.name} ${halted ? `stops: ${halted.message.slice(0, 60)}` : 'resumes'}`);
       report.tell(`${this.name} has ${lastOf(group.state.marks)}`);
       report.count(halted ? `stopped ${this.#kind}` : `resumed ${this.#kind}`);
+      if (halted) results.stopped(this.user);
       if (halted && plan.difference === 'none') report.fail('liveness', `correct rules halt: ${halted.message}`);
       this.#upgradeIfDue();
     };
