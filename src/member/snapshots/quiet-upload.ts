@@ -3,7 +3,7 @@
  * who arrives while no page is open would replay every command since the server's last compaction.
  */
 import type { Raft } from '../../core/raft.ts';
-import type { Index } from '../../core/types.ts';
+import type { Index, NodeId } from '../../core/types.ts';
 import type { Applier } from '../applier.ts';
 import {
   affordableBytes,
@@ -18,12 +18,14 @@ import type { PeerState } from './state-sources.ts';
 import type { Receipts } from '../receipts/receipts.ts';
 import { receiptFor } from '../receipts/receipt-log.ts';
 import type { SnapshotCopy } from '../../transport/messages.ts';
+import type { PeerReports } from '../peer-reports.ts';
 
 export interface QuietUploadInit {
   readonly raft: Raft;
   readonly applier: Pick<Applier<unknown, unknown, unknown>, 'lastChange'>;
   readonly snapshots: Pick<Snapshots, 'copies' | 'storeWithoutCompacting'>;
   readonly source: PeerState;
+  readonly peers: Pick<PeerReports, 'backends'>;
   readonly receipts: Pick<Receipts, 'held'>;
   readonly options: SnapshotOptions;
   readonly limits: UploadLimits;
@@ -67,7 +69,11 @@ export class QuietUpload {
     // The page supplies only a state that has its receipt (C43).
     receipts.held.release();
     const earned = Math.min(limits.maxBytes, earnedBytes(index - (raft.snapshot?.index ?? 0)));
-    source.obtain(index, Math.max(this.#usualBytes, earned), (state) => state && this.#store(state));
+    source.obtain(
+      index,
+      Math.max(this.#usualBytes, earned),
+      (state) => state && this.#mayStoreFrom(state.source) && this.#store(state),
+    );
   }
 
   get #usualBytes(): number {
@@ -89,7 +95,13 @@ export class QuietUpload {
     receipts.held.release();
     const receipt = receiptFor(raft, snapshot.index);
     const isConfirmed = receipt !== null && (receipt.proposer === from || receipt.position <= snapshot.index);
-    if (isConfirmed) snapshots.storeWithoutCompacting(from, snapshot, offered.chunks);
+    if (isConfirmed && this.#mayStoreFrom(from)) snapshots.storeWithoutCompacting(from, snapshot, offered.chunks);
+  }
+
+  /** A backend that is open may overrule a page's state, and the next one would start from that state (C44). */
+  #mayStoreFrom(source: NodeId): boolean {
+    const { backends } = this.#init.peers;
+    return backends.length === 0 || backends.includes(source);
   }
 
   #store({ source, snapshot, data }: DownloadedState): void {
