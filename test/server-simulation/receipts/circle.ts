@@ -167,9 +167,10 @@ export class Circle {
         if (i === 0 || i === commands.length - 1) report.tell(`${name} ${line}`);
       };
       tell(`proposes ${id} ${JSON.stringify(command)}`);
+      const proposedAt = this.scheduler.now;
       try {
         const shown = rules.marksOf(await group.propose({ id, ...command }, { timeoutMs: Infinity }));
-        results.add(author, id, shown);
+        results.add(author, id, shown, proposedAt);
         tell(`is shown ${id} as saved, with ${lastOf(shown)}`);
       } catch (error) {
         if (!(error instanceof RaftError)) throw error;

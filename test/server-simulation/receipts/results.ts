@@ -15,6 +15,7 @@ export interface Result {
   readonly author: Author;
   readonly engine: Engine;
   readonly id: string;
+  readonly proposedAt: number;
   readonly at: number;
   /** Null for a rejection or an upgrade, which competes with other results but is not checked. */
   readonly shown: Marks | null;
@@ -58,8 +59,8 @@ export class Results {
     this.#now = now;
   }
 
-  add(author: Author, id: string, shown: Marks | null): void {
-    this.#results.push({ author, engine: author.engine, id, at: this.#now(), shown });
+  add(author: Author, id: string, shown: Marks | null, proposedAt: number = this.#now()): void {
+    this.#results.push({ author, engine: author.engine, id, proposedAt, at: this.#now(), shown });
     if (shown !== null) this.#report.count('write acknowledged');
   }
 
@@ -94,8 +95,10 @@ export class Results {
   }
 
   #excuseOf(result: Result): Excuse | undefined {
-    const { author, at } = result;
-    const isRival = (other: Result): boolean => other.author !== author && Math.abs(other.at - at) <= tripMs;
+    const { author, proposedAt, at } = result;
+    // A command can be in the log long before its result, while the group lacks a quorum.
+    const isRival = (other: Result): boolean =>
+      other.author !== author && [proposedAt, at].some((time) => Math.abs(other.at - time) <= tripMs);
     if (this.#excused.has(result)) return this.#excused.get(result);
     if (this.#hasAccident(result)) return 'accident';
     if (author === this.backend) return undefined;
@@ -122,7 +125,7 @@ export class Results {
     }
     // Everybody has seen this state, so no earlier accident or race excuses a later loss.
     const last = this.#results.findLast(({ shown }) => shown !== null && startsWith(marks, shown));
-    this.#results = last === undefined ? [] : [{ ...last, at: this.#now() - heldMs.alone }];
+    this.#results = last === undefined ? [] : [{ ...last, proposedAt: -Infinity, at: this.#now() - heldMs.alone }];
     this.#accidents.length = 0;
     this.losses.push(...losses);
     return losses;

@@ -45,7 +45,9 @@ export async function settle(circle: Circle): Promise<boolean> {
 async function accept(circle: Circle): Promise<void> {
   const { report, results, sittings, users, plan } = circle;
   const [owner] = circle.sittingsOf(users[0]);
-  const isSupplied = [...sittings].some(({ isRunning, user }) => isRunning && user.role !== 'reader');
+  const isSupplied = [...sittings].some(
+    ({ isRunning, user, group }) => isRunning && user.role !== 'reader' && group?.status().cause?.kind !== 'stale-data',
+  );
   if (
     owner?.isStopped !== true ||
     isSupplied ||
