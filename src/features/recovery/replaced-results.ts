@@ -19,14 +19,15 @@ interface KeptResults {
  * @param member has replaced the log's member, and has caught up
  */
 export function resultsToKeep(context: FeatureContext, member: AnyMember, log: readonly Entry[]): KeptResults | null {
-  const { raft, machine } = member.components;
+  const { raft, machine, receipts } = member.components;
   const isOverruled = machine.overruledAt > (log.at(-1)?.index ?? 0);
   const receipt = isOverruled ? receiptAt(raft, machine.overruledAt) : null;
   if (receipt !== null && !haveSameHost(receipt.proposer, member.id)) {
     void context.replacements.overruled(`${receipt.index}:${receipt.digest}`);
     return { cause: 'contradicted', lost: { indexes: [], isComplete: false } };
   }
-  const isSkipped = (isOverruled && receipt === null) || hasSkippedResult(member, log);
+  // The stored member that follows one that has differed may stop too, and this log may be the last with the state.
+  const isSkipped = (isOverruled && receipt === null) || receipts.check.hasDiffered || hasSkippedResult(member, log);
   return isSkipped ? { cause: 'unconfirmed', lost: { indexes: [], isComplete: true } } : null;
 }
 
@@ -44,7 +45,6 @@ function hasSkippedResult({ id, components }: AnyMember, log: readonly Entry[]):
   const last = log.findLast((entry) => entry === own || isKeptReceipt(entry));
   if (last === undefined || last !== own || !receipts.check.isActive) return false;
   const sender = raft.entryAt(last.index)?.term === last.term ? receiptFor(raft, last.index)?.proposer : undefined;
-  // The stored member that follows one that has differed may stop too, and then copies a later snapshot.
-  const isSkipped = (raft.snapshot?.index ?? 0) >= last.index || receipts.check.hasDiffered;
+  const isSkipped = (raft.snapshot?.index ?? 0) >= last.index;
   return isSkipped && (sender === undefined || !haveSameHost(sender, id));
 }

@@ -19,6 +19,7 @@ import type { CopySnapshot, SnapshotCopy } from '../../transport/messages.ts';
 import type { Transport } from '../../transport/transport.ts';
 import type { DivergentState } from './divergent-state.ts';
 import type { SnapshotDamage } from './snapshot-damage.ts';
+import { bootstrapConfiguration } from '../../core/configuration.ts';
 
 export interface SnapshotCopierInit {
   readonly id: NodeId;
@@ -191,6 +192,19 @@ export class SnapshotCopier {
     if (first === undefined || this.isHeldBack || !this.#init.sources(Infinity).includes(source)) return;
     const snapshot = this.#isUsable(offered) && this.#withConfiguration(offered);
     if (!snapshot) return;
+    this.#transfer = { source, snapshot, offset: 0, isStoring: false, isResponsive: true, idleTicks: 0, supplied };
+    this.#store(this.#transfer, snapshot, first);
+  }
+
+  /** Like `supply`, for a snapshot that this host has stored earlier. It may be older than `requireAfter` demands. */
+  supplyOwn(own: Snapshot, [first, ...supplied]: readonly Uint8Array[]): void {
+    const { id: source, raft } = this.#init;
+    const isInLog = own.index <= raft.appliedIndex && raft.entryAt(own.index)?.term === own.term;
+    if (first === undefined || !isInLog || own.index <= (raft.snapshot?.index ?? 0)) return;
+    this.#after = Math.min(this.#after, own.index - 1);
+    // Its configuration is that of the replaced generation.
+    const bare = { ...own, configuration: bootstrapConfiguration([]) };
+    const snapshot = this.#withConfiguration(bare) ?? bare;
     this.#transfer = { source, snapshot, offset: 0, isStoring: false, isResponsive: true, idleTicks: 0, supplied };
     this.#store(this.#transfer, snapshot, first);
   }

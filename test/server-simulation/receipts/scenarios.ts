@@ -172,7 +172,7 @@ export const circleScenarios: Readonly<Record<string, CircleScript>> = {
     await expectAnnToWin(circle, bo);
   }),
 
-  'an owner accepts her state if a recovery has left nobody with one': script({ server: 'host' }, async (circle) => {
+  "a recovered group continues from its browsers' snapshots": script({ server: 'host' }, async (circle) => {
     const { ann, bo } = await meet(circle);
     const { scheduler, server } = circle;
     server?.copyStore();
@@ -182,10 +182,46 @@ export const circleScenarios: Readonly<Record<string, CircleScript>> = {
     }
     await server?.whileDown(() => Promise.resolve(server.storeCopy?.restore()));
     await scheduler.sleep(1000);
+    assert.deepEqual((await reunite(circle)).slice(-2), ['A2x', 'B3y']);
+  }),
+
+  'an owner accepts her state if a recovery has left nobody with one': script({ server: 'host' }, async (circle) => {
+    const { ann, bo } = await meet(circle);
+    const { scheduler, server } = circle;
+    await bo.close('leaves');
+    server?.copyStore();
+    // The second command comes too soon after the checkpoint of the first.
+    await ann.write([plain]);
+    await scheduler.sleep(4000);
+    await ann.write([sensitive]);
+    await scheduler.sleep(3000);
+    await server?.whileDown(async () => {
+      server.storeCopy?.restore();
+      await ann.close('leaves');
+    });
+    ann.user.engine = 'y';
     circle.hasNewStores = true;
     await reunite(circle);
     assert('state accepted' in circle.report.counts, 'a member has the state');
   }),
+
+  'a backend does not start from the state that another one has overruled': script(
+    { server: 'backend', isResident: true, snapshotEntries: 12 },
+    async (circle) => {
+      const { bo } = await meet(circle);
+      await bo.close('leaves');
+      // Only a state that is due for a snapshot compacts the server's log.
+      for (let visit = 0; visit < 8; visit++) {
+        const tab = await circle.open(bo.user);
+        assert(await settle(circle), circle.describe());
+        await tab.write([sensitive]);
+        await tab.close('leaves');
+        await circle.scheduler.sleep(300);
+        const marks = (await circle.inBackend((group) => group.read()))?.value.marks;
+        assert.equal(marks?.at(-1), `B${visit + 2}x`);
+      }
+    },
+  ),
 
   'a stopped member keeps a copy if an owner overrules her result': script({ server: 'signaling' }, async (circle) => {
     const { ann, bo } = await meet(circle);
