@@ -278,10 +278,13 @@ test('when two boards have the same room name, a user picks one, and the room th
   const card = (page: Page, title: string): Locator => page.getByRole('region', { name: 'To do' }).getByText(title);
   const choice = (page: Page): Locator => page.getByRole('alert', { name: 'Name conflict' });
   const far = await open('Ann', 'Mia’s kitchen ', elsewhere);
+  const create = (page: Page) => page.getByRole('button', { name: 'Create a new board here' }).click();
+  await create(far);
   await addCard(far, 'Buy paint');
   await expect(card(far, 'Buy paint')).toBeVisible();
   await far.close();
   const ben = await open('Ben', "mia's kitchen");
+  await create(ben);
   await addCard(ben, 'Wash up');
   const eve = await open('Eve', "mia's kitchen");
   await expect(card(eve, 'Wash up')).toBeVisible();

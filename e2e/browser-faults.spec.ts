@@ -149,7 +149,7 @@ test.describe('@long', () => {
     await page.evaluate(
       `void (window.Worker = class extends Worker { constructor() { super('data:,'); } set onerror(_) {} })`,
     );
-    await open(page, 'openRoom', 'name: "no worker"');
+    await open(page, 'openRoom', 'name: "no worker", create: true');
     expect(await commit(page)).toBe(1);
     await page.evaluate(blockStorage);
     const proposed = `opening.then((group) => group.propose('b', { timeoutMs: 100 })).catch(refusal)`;

@@ -206,9 +206,9 @@ for (const recipe of recipes) {
       const page = await browserContext.newPage();
       const other = await (friend ?? browserContext).newPage();
       const address = server.resolvedUrls?.local[0] ?? '';
-      const isRoom = ['one-tab', 'indexeddb', 'text'].includes(recipe);
+      const hasBareAddress = ['one-tab', 'indexeddb', 'text'].includes(recipe);
       await page.goto(address);
-      if (!isRoom) await expect(page).toHaveURL(/#flotilla=/);
+      if (!hasBareAddress) await expect(page).toHaveURL(/#flotilla=/);
       await other.goto(page.url());
       await scenes[recipe]?.(page, other);
       await expectNoDataAfterSignOut(other);

@@ -44,7 +44,7 @@ const inRoom = (room: Room): JoinOptions => ({
         const group = await flotilla.openRoom({ ...options, ...given, waiting });
         group.on('conflict', ({ code, message }) => kept.conflicts.push(`${code} ${message}`));
       },
-      { name, ...room },
+      { name, create: true, ...room },
     ),
 });
 
@@ -58,7 +58,7 @@ test('tabs and a Node process that open the same room name form one group, which
   const group = await cluster({ members: 0, ...lists() });
   const room = { signaling: group.signaling.url };
   const entering = Promise.all([1, 2, 3].map(() => group.join(inRoom(room))));
-  const node = await openRoom({ machine: list, name, storage: 'memory', ...room });
+  const node = await openRoom({ machine: list, name, storage: 'memory', ...room, create: true });
   const [first] = (await entering) as [ListMember];
   try {
     const ids = await Promise.all(group.members.map(idOf));
@@ -96,7 +96,7 @@ test('a page that may not create waits for the server and for the host, and relo
   await expect.poll(() => reason()).toContain('the server cannot be reached');
   await outage.undo();
   await expect.poll(() => reason()).toContain('no room with this name');
-  const host = await openRoom({ machine: list, name, storage: 'memory', ...room });
+  const host = await openRoom({ machine: list, name, storage: 'memory', ...room, create: true });
   try {
     const player = await entering;
     await host.setRoomName('K9MF28');

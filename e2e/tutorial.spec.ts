@@ -76,6 +76,7 @@ async function enterRoom(page: Page, site: string, name: string, library = 'flot
       const group = await openRoom({
         machine,
         name: given.name,
+        create: true,
         signaling: `wss://${location.host}/signaling`,
         iceServers,
       });

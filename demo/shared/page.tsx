@@ -46,9 +46,14 @@ const storedGroup = '#id=';
 
 const room = new URLSearchParams(location.search).get('room');
 
+const isEmptyRoom = (cause: Cause | undefined): boolean =>
+  cause?.kind === 'no-members-online' && cause.noSuchRoom === true;
+
 /** Replaces the library's sentence while a group is opening; null to keep it. */
 function ownSentence(cause: Cause | undefined): string | null {
   if (cause?.kind === 'loading') return 'Loading the latest data…';
+  if (isEmptyRoom(cause))
+    return 'Nobody is in this room. If others have used it, wait for one of them, and this page will continue.';
   if (cause?.kind !== 'no-members-online') return null;
   return cause.isLocalOnly
     ? 'This link only works in the browser that created it, because the site has no signaling server.'
@@ -59,17 +64,18 @@ type OpenedGroup<State, Command, Result> = Group<State, Command, Result, Here>;
 
 /**
  * Opens what the address names.
- * @param inRoom of two groups under one name, the one to open
+ * @param more `id` selects one of two groups under a room's name
  */
 async function enter<State, Command, Result>(
   machine: MachineDefinition<State, Command, Result>,
   more: { readonly id?: GroupId } & Partial<OpeningProgress>,
+  createsRoom = false,
 ): Promise<OpenedGroup<State, Command, Result>> {
   // Commands proposed offline are sent later, even after a reload.
   const options = { machine, presence: here, iceServers, outbox: true };
   const { hash } = location;
   const open = (): Promise<OpenedGroup<State, Command, Result>> => {
-    if (room !== null) return openRoom({ ...options, ...signalingHere(), name: room, ...more });
+    if (room !== null) return openRoom({ ...options, ...signalingHere(), name: room, create: createsRoom, ...more });
     if (hasInvite(hash)) return joinGroup({ ...options, invite: inviteAt(hash), ...more });
     if (hash.startsWith(storedGroup))
       return openGroup({ ...options, id: hash.slice(storedGroup.length) as GroupId, ...more });
@@ -95,14 +101,26 @@ function Page<State, Command, Result>(props: PageProps<State, Command, Result>):
     addEventListener('hashchange', follow);
     return () => removeEventListener('hashchange', follow);
   }, []);
+  const [createsRoom, setCreatesRoom] = useState(false);
   const { kind, machine } = props;
   return room === null && location.hash === '' ? (
     <OwnGroups kind={kind} machine={machine.name} />
   ) : (
     <ConfirmJoin key={visit} kind={kind}>
-      <OpenedPage {...props} />
+      <OpenedPage
+        key={String(createsRoom)}
+        {...props}
+        createsRoom={createsRoom}
+        createRoom={() => setCreatesRoom(true)}
+      />
     </ConfirmJoin>
   );
+}
+
+interface OpenedPageProps<State, Command, Result> extends PageProps<State, Command, Result> {
+  /** Whether the user has asked for a new group in an empty room. */
+  readonly createsRoom: boolean;
+  readonly createRoom: () => void;
 }
 
 function OpenedPage<State, Command, Result>({
@@ -110,8 +128,10 @@ function OpenedPage<State, Command, Result>({
   machine,
   sync,
   children,
-}: PageProps<State, Command, Result>): ReactElement {
-  const opened = useOpenGroup((progress) => enter(machine, progress), {});
+  createsRoom,
+  createRoom,
+}: OpenedPageProps<State, Command, Result>): ReactElement {
+  const opened = useOpenGroup((progress) => enter(machine, progress, createsRoom), {});
   const [conflict, setConflict] = useState<RaftError | null>(null);
   const group = opened.status === 'open' ? opened.group : null;
   useEffect(() => group?.on('conflict', setConflict), [group]);
@@ -126,7 +146,19 @@ function OpenedPage<State, Command, Result>({
         </GroupProvider>
       )}
       {opened.status === 'opening' && (
-        <Notice kind={kind} title={`Waiting for this ${kind}`} cause={opened.cause} isPassing>
+        <Notice
+          kind={kind}
+          title={`Waiting for this ${kind}`}
+          cause={opened.cause}
+          isPassing
+          action={
+            isEmptyRoom(opened.cause) && (
+              <p>
+                <button onClick={createRoom}>Create a new {kind} here</button>
+              </p>
+            )
+          }
+        >
           {ownSentence(opened.cause) ?? opened.waiting?.reason ?? 'One moment…'}
         </Notice>
       )}
@@ -202,16 +234,18 @@ interface NoticeProps {
   readonly title: string;
   readonly isPassing?: boolean;
   readonly cause?: Cause | undefined;
+  readonly action?: ReactNode;
   readonly children: ReactNode;
 }
 
 /** The view shown instead of a group that is not open. */
-function Notice({ kind, title, isPassing = false, cause, children }: NoticeProps): ReactElement {
+function Notice({ kind, title, isPassing = false, cause, action, children }: NoticeProps): ReactElement {
   return (
     <main className={`notice ${isPassing ? 'waiting' : ''}`}>
       <h1>{title}</h1>
       <p role="alert">{children}</p>
       <LoadingBar cause={cause} />
+      {action}
       <a href={addressOfList}>Your {kind}s</a>
     </main>
   );

@@ -30,7 +30,9 @@ function open(): Promise<Opened> {
   if (hasInvite(location.href)) return joinGroup({ ...options, invite: location.href });
   if (given.has('stored')) return openGroup(options);
   const meeting = signaling === null ? {} : { signaling };
-  return room === null ? createGroup({ ...options, ...meeting }) : openRoom({ ...options, ...meeting, name: room });
+  return room === null
+    ? createGroup({ ...options, ...meeting })
+    : openRoom({ ...options, ...meeting, name: room, create: true });
 }
 
 export interface LimitedPage {

@@ -32,7 +32,9 @@ async function start({ build, address, invite, room }: Visit): Promise<void> {
   const options = { machine, ...address, iceServers: [], outbox: true };
   const open = () => {
     if (invite !== undefined) return library.joinGroup({ ...options, invite, waiting });
-    return room === undefined ? library.createGroup(options) : library.openRoom({ ...options, name: room, waiting });
+    return room === undefined
+      ? library.createGroup(options)
+      : library.openRoom({ ...options, name: room, create: true, waiting });
   };
   const group = await open();
   const sync = library.trackSync(group);

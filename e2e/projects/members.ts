@@ -10,7 +10,7 @@ import { createSignalingServer } from 'flotilla-signaling';
 
 const server = await createSignalingServer({ port: 0 });
 const machine = defineMachine({ name: 'counter', initial: 0, apply: (n) => ({ state: n + 1, result: n + 1 }) });
-const room = { machine, name: 'packed', signaling: server.url };
+const room = { machine, name: 'packed', signaling: server.url, create: true };
 const database = await LevelDatabase.open('database');
 const inMemory = { ...room, storage: 'memory' } as const;
 const groups = await Promise.all([openRoom({ ...room, database }), openRoom(inMemory), openRoom(inMemory)]);

@@ -1,5 +1,5 @@
 import { basicSetup, EditorView } from 'codemirror';
-import { openRoom, type RaftError } from 'flotilla';
+import { openFromUrl, type RaftError } from 'flotilla';
 import { yCollab } from 'y-codemirror.next';
 import { applyUpdate, Doc, encodeStateAsUpdate } from 'yjs';
 import { notes } from './notes.ts';
@@ -13,9 +13,8 @@ function fail(error: unknown): never {
   throw error;
 }
 
-const group = await openRoom({
+const group = await openFromUrl({
   machine: notes,
-  name: 'notes',
   signaling: 'ws://127.0.0.1:8787',
   waiting: ({ reason }) => showConnection(reason),
 }).catch(fail);

@@ -113,7 +113,7 @@ test('beside a transport, the tabs of a browser still link directly and share a 
   const near = newTransport();
   const far = newTransport();
   connect(near, far);
-  const first = await flotilla.openRoom({ ...room, transport: near });
+  const first = await flotilla.openRoom({ ...room, transport: near, create: true });
   const tab = await flotilla.openRoom({ ...room, transport: newTransport() });
   const remote = await flotilla.openRoom({ ...room, tabLinks: false, transport: far });
   for (const group of [first, tab, remote]) onTestFinished(() => group.close());

@@ -57,7 +57,13 @@ test('a hosted group can commit after a server restart right after the last visi
   const data = freshDirectory();
   const server = await ServerProcess.start(data);
   const { port } = new URL(server.address);
-  const created = await openRoom({ storage: 'memory', machine: list, name: 'the school', signaling: server.signaling });
+  const created = await openRoom({
+    storage: 'memory',
+    machine: list,
+    name: 'the school',
+    create: true,
+    signaling: server.signaling,
+  });
   await untilLed(created);
   expect(await created.propose('monday')).toBe(1);
   created.close();
@@ -174,7 +180,7 @@ test('the server closes a group without visitors, and reopens it for the next vi
 test('a visitor who knows only the name of a room finds its group on the server', fullTier, async () => {
   const server = await ServerProcess.start(freshDirectory(), '--close-after', '0.5');
   const room = { machine: list, name: 'the kitchen', signaling: server.signaling };
-  const created = await openRoom({ ...room, storage: 'memory' });
+  const created = await openRoom({ ...room, storage: 'memory', create: true });
   expect(await created.propose('milk')).toBe(1);
   await until(created, (status) => status.server?.isHosted === true);
   created.close();

@@ -64,7 +64,7 @@ describe('loading', () => {
   test('is reported by openRoom', async () => {
     const tabs = new Tabs();
     const room = { machine: list, name: 'kitchen', signaling: signalingUrl };
-    await fill(tabs, await tabs.outcome(enterRoom(room, (action) => action(tabs.open(0)))), 350);
+    await fill(tabs, await tabs.outcome(enterRoom({ ...room, create: true }, (action) => action(tabs.open(0)))), 350);
     tabs.delayMs = 100;
     const causes: Cause[] = [];
     await tabs.outcome(

@@ -44,8 +44,10 @@ export interface NamedRoomOptions<State, Command, Result, Value>
   /** Selects the group to open if two groups were created under the same room name. */
   readonly id?: GroupId;
   /**
-   * Whether to create the group if the room has none. With false, the call waits until a member is online, and
-   * `waiting` meanwhile receives the cause `no-members-online` with `noSuchRoom`. Default: true.
+   * What to do if the room's group is neither stored nor online. With true, the call creates one, which is a second
+   * group if the members are only away: pass it when the user asks for a new room. With false, it waits for a member,
+   * and `waiting` meanwhile receives the cause `no-members-online` with `noSuchRoom`. By default, it creates the group
+   * with `server`, or among the tabs of one browser, and otherwise fails with NO_SUCH_GROUP.
    */
   readonly create?: boolean | undefined;
 }
@@ -69,7 +71,7 @@ export async function enterRoom<State, Command, Result, Value>(
   loadAccounts?: () => Promise<NamedRoomOpener>,
 ): Promise<Group<State, Command, Result, Value>> {
   const serverName = /\/g\/([\w-]+)\/?(?:[?#]|$)/.exec(options.server ?? '')?.[1];
-  const { machine, name = serverName, password, id = null, create = true, signal } = options;
+  const { machine, name = serverName, password, id = null, create, signal } = options;
   if (name === undefined) throw invalid('name is required, unless `server` is the address of a name (/g/NAME)');
   const signaling = signalingIn(options);
   const { logger } = options;
@@ -79,13 +81,14 @@ export async function enterRoom<State, Command, Result, Value>(
   const plain = normalizeRoomName(name);
   const meant = plain === name.normalize('NFC') ? undefined : () => deriveRoomKey(plain, password, machine.name);
   const progress = { ...(waiting && { waiting }), ...(signal && { signal }) };
-  const request = { wanted: id, isJoinOnly: !create, ...progress, ...(meant && { meant }) };
+  const request = { wanted: id, isJoinOnly: create === false, ...progress, ...(meant && { meant }) };
   let derived: Promise<RoomKey> | undefined;
   const roomKey = (): Promise<RoomKey> => (derived ??= deriveRoomKey(name, password, machine.name));
 
   const open = async (host: Host, given: typeof options): Promise<Group<State, Command, Result, Value>> => {
+    const place = { signaling: signalingIn(given), failsIfVacant: create === undefined && !knowsAllRooms(host, given) };
     const search = async (hooks?: object): Promise<Group<State, Command, Result, Value>> =>
-      resolveRoom(host, machine, await roomKey(), { ...request, signaling: signalingIn(given), ...hooks }, given);
+      resolveRoom(host, machine, await roomKey(), { ...request, ...place, ...hooks }, given);
     if (!loadAccounts || serverName === undefined || given.server === undefined) return search();
     // The namespace is in every URL and access log. A room that this browser has stored still opens, with its data.
     const checkPublicRoom = async (): Promise<void> => {
@@ -113,6 +116,15 @@ export async function enterRoom<State, Command, Result, Value>(
       });
     });
   return waitForState(await openUnlessAborted(signal, enter, 'unknown'), progress);
+}
+
+/**
+ * Returns whether a search that finds no group shows that the name is unused. A hosting server knows the rooms of
+ * absent members, and a browser that reaches no other knows its own.
+ */
+function knowsAllRooms(host: Host, { server, signaling }: ServerOption & { readonly signaling?: string }): boolean {
+  if (server !== undefined) return true;
+  return signaling === undefined && host.internals().groups.connector.reach.transport === undefined;
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Resolves a room name to its group, and opens the group. The first host in a room creates the group, and `GroupRooms`
- * then advertises it. Two groups created independently under one name are reported as a conflict, and never merged.
+ * Resolves a room name to its group, and opens the group. The first host in a room may create the group, which
+ * `GroupRooms` then advertises. Two groups under one name are reported as a conflict, and never merged.
  */
 import { RaftError, type RoomGroup } from '../../errors.ts';
 import { aborted } from '../../group/calls.ts';
@@ -43,6 +43,8 @@ export interface RoomRequest {
   readonly wanted: GroupId | null;
   /** Whether to wait for another host's group instead of creating one. */
   readonly isJoinOnly?: boolean;
+  /** Whether to fail where the search would create a group. */
+  readonly failsIfVacant?: boolean;
   /**
    * Returns the key for the normalized room name, which undoes a phone keyboard's automatic changes. Omitted if the
    * name is already normalized. The search continues in that room only if no group exists under the exact name.

@@ -95,7 +95,7 @@ test('a room logs no name, password, TURN credential or secret part of its addre
   const signaling = `${origin}/MARKER-path?access_token=MARKER-token`;
   const iceServers = [{ urls: 'turn:127.0.0.1:9', username: 'MARKER-user', credential: 'MARKER-credential' }];
   const room = { machine, logger, signaling, iceServers, name: 'MARKER-room', password: 'MARKER-password' };
-  const group = await openRoom({ ...room, storage: 'memory' });
+  const group = await openRoom({ ...room, storage: 'memory', create: true });
   onTestFinished(() => group.close());
   await logged({ event: 'signaling.connected', origin });
   await server.close();

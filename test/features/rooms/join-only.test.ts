@@ -1,4 +1,4 @@
-/** `openRoom` with `create: false`, in virtual time. */
+/** `openRoom` with each value of `create`, in virtual time. */
 import { expect, test } from 'vitest';
 import { enterRoom } from '../../../src/features/rooms/enter-room.ts';
 import type { Cause } from '../../../src/group/cause.ts';
@@ -8,7 +8,7 @@ import { list, signalingUrl, Tabs } from '../../host/tabs.ts';
 /** The shortest virtual time after which a host without the bootstrap token creates a group. */
 const waitWithoutTokenMs = 10_000;
 
-function enter(host: Host, name: string, create: boolean) {
+function enter(host: Host, name: string, create?: boolean) {
   const causes: Cause[] = [];
   const cancel = new AbortController();
   const options = { machine: list, signaling: signalingUrl, name, create, signal: cancel.signal };
@@ -53,4 +53,33 @@ test('a waiting call opens the group that another call of the same tab creates',
   const created = await tabs.outcome(enter(host, 'quiz', true).group);
   expect(await tabs.outcome(waiting.group)).toBe(created);
   expect(tabs.clock.now() - calledAt).toBeLessThan(waitWithoutTokenMs / 2);
+});
+
+test.each(['club', 'Club '])('by default, %j gets no second group while its members are away', async (name) => {
+  const tabs = new Tabs();
+  const ann = tabs.open(0);
+  const first = await tabs.outcome(enter(ann, 'club', true).group);
+  await tabs.outcome(first.propose('A1'));
+  first.close();
+  await tabs.pass(5000);
+  const ben = tabs.open(1);
+  const calledAt = tabs.clock.now();
+  await expect(tabs.outcome(enter(ben, name).group)).rejects.toMatchObject({
+    code: 'NO_SUCH_GROUP',
+    outcome: 'not-done',
+  });
+  expect(tabs.clock.now() - calledAt).toBeLessThan(waitWithoutTokenMs / 2);
+  expect(await ben.groups()).toEqual([]);
+
+  expect((await tabs.outcome(enter(ann, name).group)).id).toBe(first.id);
+  expect((await tabs.outcome(enter(ben, name).group)).state).toEqual(['A1']);
+});
+
+test('a default call that fails does not fail a concurrent one that creates', async () => {
+  const tabs = new Tabs();
+  const host = tabs.open(0);
+  enter(host, 'club');
+  enter(tabs.open(1), 'club');
+  const { id } = await tabs.outcome(enter(host, 'club', true).group);
+  expect((await tabs.outcome(enter(tabs.open(2), 'club').group)).id).toBe(id);
 });

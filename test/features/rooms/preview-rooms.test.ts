@@ -10,7 +10,9 @@ test("a preview that arrives first does not occupy the live site's room", async 
   async function enter(tab: number, name: string): Promise<string> {
     const machine = defineMachine({ name, initial: 0, apply: (state) => ({ state, result: null }) });
     const host = tabs.open(tab);
-    const group = enterRoom({ machine, signaling: signalingUrl, name: 'lobby' }, (action) => action(host));
+    const group = enterRoom({ machine, signaling: signalingUrl, name: 'lobby', create: true }, (action) =>
+      action(host),
+    );
     return (await tabs.outcome(group)).id;
   }
   const preview = `quiz${previewSuffix('0123456789')}`;

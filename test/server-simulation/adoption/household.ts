@@ -72,7 +72,9 @@ export class Household {
       const cancel = this.scheduler.director.after(60_000, () =>
         this.report.fail('liveness', 'the room does not open'),
       );
-      return enterRoom({ ...room, ...this.deployment.option, earlyCommit }, (action) => action(host)).finally(cancel);
+      return enterRoom({ ...room, create: true, ...this.deployment.option, earlyCommit }, (action) =>
+        action(host),
+      ).finally(cancel);
     };
   }
 

@@ -84,7 +84,8 @@ async function play(scheduler: Scheduler, move: Move): Promise<MoveResult> {
     const group = await tab.run((host) => {
       const useHost: UseHost = (action) => action(host);
       if (move.by === 'link' && invite !== undefined) return joinByInvite({ machine, invite, ...options }, useHost);
-      return enterRoom({ machine, name: 'Our List', ...options }, useHost, () => Promise.resolve(openByAccount));
+      const room = { machine, name: 'Our List', ...(invite === undefined && { create: true }) };
+      return enterRoom({ ...room, ...options }, useHost, () => Promise.resolve(openByAccount));
     });
     await scheduler.sleep(visitMs);
     invite ??= group.invite;

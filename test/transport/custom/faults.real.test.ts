@@ -108,7 +108,9 @@ test('lost hellos are repeated, and lost or duplicated data restarts the link wi
 test('hosts that enter a room at once end up in one group', async () => {
   const bus = new Bus();
   const transports = [newTransport(), newTransport(), newTransport()];
-  const entering = transports.map((transport) => openRoom({ machine: list, name: 'a', storage: 'memory', transport }));
+  const entering = transports.map((transport) =>
+    openRoom({ machine: list, name: 'a', create: true, storage: 'memory', transport }),
+  );
   for (const transport of transports) bus.add(transport);
   const groups = (await Promise.all(entering)).map(closing);
   expect(new Set(groups.map(({ id }) => id)).size).toBe(1);

@@ -93,7 +93,7 @@ export class Tab {
     };
     let group: List;
     if (invite !== undefined) group = await library.joinGroup({ ...options, invite, waiting });
-    else if (room !== undefined) group = await library.openRoom({ ...options, name: room, waiting });
+    else if (room !== undefined) group = await library.openRoom({ ...options, name: room, create: true, waiting });
     else group = await library.createGroup(options);
     const checkForUpdate = (): Promise<string | false> => {
       this.updateChecks++;

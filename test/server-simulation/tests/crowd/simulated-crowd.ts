@@ -111,7 +111,9 @@ export class SimulatedCrowd {
     const { address } = this.#server;
     const { room: name, server } = this.#plan;
     if (name !== undefined)
-      return enterRoom({ machine, name, [server ? 'server' : 'signaling']: address }, (action) => action(host));
+      return enterRoom({ machine, name, create: true, [server ? 'server' : 'signaling']: address }, (action) =>
+        action(host),
+      );
     if (first !== undefined) return joinByInvite({ machine, invite: first.group.invite }, (action) => action(host));
     return host.create(machine, this.#server instanceof SimServer ? signalingOf(address) : address);
   }
