@@ -9,6 +9,7 @@
 // Lets the compiler find the module that is augmented below. The published declarations do not need Vue.
 import type {} from 'vue';
 import { recognizeAcrossCopies } from '../copies.ts';
+import { TableComparison } from './table-comparison.ts';
 
 declare module '@vue/reactivity' {
   /** The types that `ref`, `reactive` and Pinia leave as they are. */
@@ -63,6 +64,11 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
   /** The cached number of entries; null until `size` is first read. */
   #size: number | null = null;
 
+  static readonly #comparison: TableComparison = new TableComparison({
+    pagesOf: (value) => (#pages in value ? Table.pagesOf(value) : undefined),
+    twinOf: (table) => Table.twinOf(table as Table<unknown, unknown>),
+  });
+
   static {
     // `__v_skip` keeps Vue from wrapping a table in a proxy. A `Symbol.toStringTag` would too, but would change what
     // `String` and cloning libraries return in existing reducers.
@@ -71,11 +77,12 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
       [Symbol.for('nodejs.util.inspect.custom')]: { value: inspectTable },
     });
     // Solid also skips an object whose prototype has a tag. So the prototype has one, and a table has none.
-    Object.setPrototypeOf(this.prototype, {
+    const tagged = {
       get [Symbol.toStringTag](): string | undefined {
         return Object.hasOwn(this, '__v_skip') ? 'Table' : undefined;
       },
-    });
+    };
+    Object.setPrototypeOf(this.prototype, this.#comparison.extendPrototype(tagged));
     recognizeAcrossCopies(this, 'Table');
   }
 
@@ -90,6 +97,7 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
       pages.add(key, value);
     }
     this.#pages = pages.done;
+    Table.#comparison.addOwnSymbol(this);
   }
 
   /** Returns the table's internal pages, for serializers. `ofPages` is the inverse. */

@@ -14,7 +14,6 @@ import { defineMachine } from '../../src/machine/define/reducer.ts';
 import { deserializeState, serializeState } from '../../src/machine/data/serialized-state.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { signalingUrl, Tabs } from '../host/tabs.ts';
-import { compareTablesByRows } from '../../toolkit/testing/table-equality.ts';
 
 type Store = (value: object) => unknown;
 
@@ -72,8 +71,7 @@ test.each(Object.entries(stores))('a group, its state and its commands pass thro
   expect(group.status().phase).toBe('stopped');
 });
 
-test('the prototype of tables keeps its tag for Solid in a process with a test kit', () => {
-  compareTablesByRows();
+test('the prototype of tables keeps its tag for Solid', () => {
   expect(Object.prototype.toString.call(Table.prototype)).toBe('[object Table]');
 });
 

@@ -2,8 +2,6 @@
  * `flotilla/playwright`: end-to-end tests of groups in real browser tabs. A test opens members, partitions the network,
  * freezes or kills pages, and then asserts that the members converge.
  */
-import { compareTablesByRows } from '../testing/table-equality.ts';
-
 export { expect } from './expect.ts';
 export {
   test,
@@ -20,5 +18,3 @@ export type { TabMember } from './member.ts';
 export type { ServeOptions, ServerCommand, ServerOption } from './server-options.ts';
 export type { TabServer } from './tab-server.ts';
 export type { Cluster, ClusterMember, ClusterServer, Fault } from '../testing/cluster.ts';
-
-compareTablesByRows();

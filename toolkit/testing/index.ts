@@ -2,8 +2,6 @@
  * `flotilla/testing`: in-memory clusters with virtual time and fault injection for unit tests, the simulator for a
  * machine of your own, and acceptance suites for custom storage and link implementations.
  */
-import { compareTablesByRows } from './table-equality.ts';
-
 export type { Cluster, ClusterMember, Fault } from './cluster.ts';
 export { openCluster, type VirtualCluster, type VirtualClusterOptions } from './virtual/virtual-cluster.ts';
 export { type Pace, type RegisterCluster, startClients } from './cluster-clients.ts';
@@ -51,5 +49,3 @@ export type {
   LinkProgress,
   LinkStatistics,
 } from '../../src/transport/link.ts';
-
-compareTablesByRows();

@@ -9,6 +9,7 @@
 import { recognizeAcrossCopies } from '../../copies.ts';
 import { checkShape, decode, encode } from '../../encoding/msgpack.ts';
 import { isOwnTable, isTable, Table } from '../../encoding/immutable-sorted-map.ts';
+import { rowsSymbol } from '../../encoding/table-comparison.ts';
 import { isBytes, isDateOfAnyRealm } from '../../realms.ts';
 import { IdentityBase } from './identity-base.ts';
 import { protect } from './protected-bytes.ts';
@@ -201,8 +202,9 @@ class CanonicalValue extends IdentityBase {
   }
 
   private static visitRecord(value: Fields, pass: CanonicalPass, size: number, previous: unknown): object {
-    if (pass.origin !== 'decoded') checkRecord(value, pass);
+    const isSpreadTable = pass.origin !== 'decoded' && checkRecord(value, pass);
     const copy = pass.origin === 'decoded' ? value : copyOfRecord(value);
+    if (isSpreadTable) Reflect.deleteProperty(copy, rowsSymbol);
     const keys = Object.keys(copy);
     if (keys.length === 0) pass.onEmptyObject?.();
     // Listing 1,000 values takes 5 µs, versus 80 µs for looking up each key. The copy has no getters.
@@ -407,6 +409,9 @@ export function canonicalInPlace(value: unknown): unknown {
 
 type Fields = Record<string, unknown>;
 
+/** The original, because `hidden-rows.ts` replaces it. */
+const { getOwnPropertySymbols } = Object;
+
 const tooDeep = `the value is nested more than ${maxDepth} levels deep`;
 
 /**
@@ -423,20 +428,22 @@ function copyOfArray(elements: readonly unknown[]): unknown[] {
 }
 
 /**
- * Checks that `value` is a plain object.
+ * Checks that `value` is a plain object, and returns whether a spread of a table has given it `rowsSymbol`.
  * @throws NotPlain if it is a class instance or has symbol keys
  */
-function checkRecord(value: Fields, { origin }: CanonicalPass): void {
+function checkRecord(value: Fields, { origin }: CanonicalPass): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
   // Plain objects from another realm, such as an iframe, have a different `Object.prototype`, so accept any prototype
   // whose own prototype is null.
   if (prototype !== null && Object.getPrototypeOf(prototype) !== null) {
     throw new NotPlain(`${nameOf(value)} is not plain data`);
   }
-  for (const key of Object.getOwnPropertySymbols(value)) {
+  const symbols = getOwnPropertySymbols(value);
+  for (const key of symbols) {
     const isOmitted = origin === 'input' && !Object.prototype.propertyIsEnumerable.call(value, key);
-    if (!isOmitted) throw new NotPlain('a symbol as a key is not plain data');
+    if (!isOmitted && key !== rowsSymbol) throw new NotPlain('a symbol as a key is not plain data');
   }
+  return symbols.includes(rowsSymbol);
 }
 
 function isLargeAndFast(fieldCount: number): boolean {

@@ -14,7 +14,7 @@ import {
   validator,
   type Validator,
 } from '../../arguments.ts';
-import { recognizeAcrossCopies, registerClass } from '../../copies.ts';
+import { recognizeAcrossCopies } from '../../copies.ts';
 import { encode } from '../../encoding/msgpack.ts';
 import type { RaftError } from '../../errors.ts';
 import { repaired, transferCount } from '../environment/byte-guard.ts';
@@ -375,10 +375,6 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   /** The `transferCount` for which the state has been repaired. */
   #transfers = transferCount();
   failure: RaftError | null = null;
-
-  static {
-    registerClass(this, 'ReducerInstance');
-  }
 
   constructor(newest: Reducer<State, Command, Result>, running: Reducer<unknown, unknown, unknown>, state: unknown) {
     this.#newest = newest;

@@ -1,7 +1,7 @@
 /**
  * Runs the application's code. `runRules` is the only way into the seal, the pins, the region and the byte guard, and
- * enters them in that order. Under a strict seal, all of this code also gets the portable `Math`. A call names what it
- * adds, and inherits the rest from the call around it:
+ * enters them in that order. Under a strict seal, all of this code also gets the portable `Math`, and in other groups
+ * `hidden-rows.ts` applies. A call names what it adds, and inherits the rest from the call around it:
  *
  * | Code                          | Pins                  | Region | Byte guard |
  * | ----------------------------- | --------------------- | ------ | ---------- |
@@ -16,6 +16,7 @@
  */
 import type { Pinning } from '../machine.ts';
 import { guardBytes } from './byte-guard.ts';
+import { withRowsHidden } from './hidden-rows.ts';
 import { asTrial, type PinSource, withInheritedPins, withPins } from './pinning.ts';
 import { utcRegion, withGroupRegion, withRegion } from './region.ts';
 import { optionsOf, rulesScope, type ScopedRules } from './rules-scope.ts';
@@ -74,7 +75,8 @@ export function runRules<Value, State = undefined>(call: RulesCall<State>, actio
     const guarded = (): Value => ('state' in call ? guardBytes(call.state, action) : action(undefined as State));
     const pinned = (): Value => enterPins(call.pins, () => enterRegion(call.rules, guarded));
     const entered = entersRules && isStrict(scope.seal) ? (): Value => withStrictMath(pinned) : pinned;
-    return call.isTrial === true ? asTrial(entered) : entered();
+    const hidesRows = scope.seal !== undefined && !isStrict(scope.seal);
+    return withRowsHidden(hidesRows, call.isTrial === true ? () => asTrial(entered) : entered);
   } finally {
     isInside = wasInside;
     scope.seal = seal;

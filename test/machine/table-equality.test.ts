@@ -1,13 +1,16 @@
-/** Tests that assertions and logs see the rows of a `Table`, and that reducers see nothing new. */
+/** C39: comparisons and logs see the rows of a `Table`, and rules that are not strict see nothing new. */
 import assert from 'node:assert';
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { runInThisContext } from 'node:vm';
+import { dequal } from 'dequal';
 import { build } from 'esbuild';
+import fastDeepEqual from 'fast-deep-equal';
 import { expect, test } from 'vitest';
-import { defineMachine, Table } from '../../../src/index.ts';
-import { openCluster } from '../../../toolkit/testing/index.ts';
-import { unsealed } from '../../released/unsealed.ts';
-import { threeOf } from './members.ts';
+import { defineMachine, Table } from '../../src/index.ts';
+import { openCluster } from '../../toolkit/testing/index.ts';
+import { unsealed } from '../released/unsealed.ts';
+import { threeOf } from '../toolkit/testing/members.ts';
+import { SingleLog } from './single-log.ts';
 
 const seats = (owner: unknown) => new Table([['A1', new Table([[1, { owner }]])]]);
 
@@ -52,7 +55,7 @@ test('a reducer sees a table as released code does', async () => {
     apply: (table, _: null) => ({
       state: table,
       result: {
-        keys: Reflect.ownKeys(table).length,
+        keys: Reflect.ownKeys(table).length + Object.getOwnPropertySymbols(table).length,
         // oxlint-disable-next-line typescript/no-misused-spread -- the mistake under test
         spread: { ...table },
         clone: structuredClone(table),
@@ -72,12 +75,45 @@ test('a reducer sees a table as released code does', async () => {
   });
 });
 
-test('outside a reducer, only Node sees the tag', () => {
+const comparisons = [fastDeepEqual, dequal, isDeepStrictEqual];
+const verdictsOn = (one: unknown, other: unknown) => comparisons.map((isEqual) => isEqual({ one }, { one: other }));
+
+test('deep comparisons follow the rows of tables, and not their identity', () => {
+  const many = new Table(Array.from({ length: 500 }, (_, key) => [key, { tags: [key] }]));
+  for (const other of [many.set(499, { tags: [] }), many.set(500, { tags: [] }), many.delete(7), new Table()]) {
+    expect(verdictsOn(many, other)).toEqual([false, false, false]);
+  }
+  expect(verdictsOn(many, new Table(structuredClone([...many])))).toEqual([true, true, true]);
+  expect(verdictsOn(seats('ann'), seats('bob'))).toEqual([false, false, false]);
+  expect(verdictsOn(seats('ann'), seats('ann'))).toEqual([true, true, true]);
+});
+
+test.each([
+  ['a strict seal', { strict: true }, false],
+  ['a seal of 1.0.0-rc.3', { strict: false }, true],
+  ['no seal', null, true],
+])('C39 under %s, a reducer compares tables as its log requires, and a view by their rows', (_, seal, isBlind) => {
+  const apply = (table: ReturnType<typeof seats>, owner: string) => {
+    const keys: string[] = [];
+    // oxlint-disable-next-line typescript/no-for-in-array -- what a cloning package does
+    for (const key in table) keys.push(key);
+    return { state: seats(owner), result: [...verdictsOn(table, seats(owner)), keys.length === 0] };
+  };
+  const log = new SingleLog(defineMachine({ name: 'seats', initial: seats('ann'), apply }));
+  if (seal !== null) log.seal(seal);
+  const before = log.state;
+  const expected = { result: [isBlind, isBlind, isBlind, isBlind] };
+  expect([log.predict('bob').outcome, log.run('bob')]).toMatchObject([expected, expected]);
+  expect(verdictsOn(before, log.state)).toEqual([false, false, false]);
+  expect(verdictsOn(log.restored(), log.state)).toEqual([true, true, true]);
+});
+
+test('a table has no tag', () => {
   expect(seats('ann')).to.be.an('object');
   expect(Object.prototype.toString.call(seats('ann'))).toBe('[object Object]');
 });
 
-test('Node compares the tables of a minified copy, except in its `apply` and `may`', async () => {
+test('Node compares the tables of a minified copy, except in its unsealed `apply` and `may`', async () => {
   const copy = await minifiedCopy();
   const rows = (owner: string) => new copy.Table([['A1', owner]]);
   const seesRows = (): boolean => !isDeepStrictEqual(rows('ann'), rows('bob'));
@@ -90,7 +126,7 @@ test('Node compares the tables of a minified copy, except in its `apply` and `ma
     apply: (state, _: null) => ({ state, result: seesRows() }),
     may: () => !seesRows(),
   });
-  const [a] = threeOf(await openCluster({ machine }));
+  const [a] = threeOf(await openCluster({ machine: unsealed(machine) }));
   expect(await a.propose(null)).toBe(false);
 });
 
