@@ -32,6 +32,11 @@ const maxBoundedItems = 32_768;
 const maxSize = 256 * 1024 * 1024;
 const sizeOfValue = 8;
 
+/** How many bytes of memory a pass may fill with copies before it checks that the whole value is within `maxSize`. */
+const uncheckedCopyBytes = 8 * 1024 * 1024;
+/** Roughly the memory of an empty, marked object. */
+const bytesOfObject = 128;
+
 /** Thrown for a value that is not plain data, and so could not be restored exactly from a snapshot. */
 export class NotPlain extends TypeError {
   override readonly name = 'NotPlain';
@@ -75,6 +80,10 @@ interface CanonicalPass {
   /** The ancestors of the value being visited, for detecting cycles and excessive depth. */
   readonly path: object[];
   size: number;
+  /** The whole value. */
+  readonly root: unknown;
+  /** How much more may be copied before `root` is measured. See `beforeCopying`. */
+  copyBudget: number;
   readonly onEmptyObject?: (() => void) | undefined;
 }
 
@@ -171,6 +180,7 @@ class CanonicalValue extends IdentityBase {
     }
     if (value instanceof Uint8Array || (pass.anyRealm && isBytes(value))) {
       grow(pass, value.byteLength);
+      beforeCopying(pass, value.byteLength);
       // Copy the array: it may be a view into a shared buffer, or a Node `Buffer`, which a snapshot would restore as a
       // plain `Uint8Array`.
       const copy = new Uint8Array(value);
@@ -180,6 +190,7 @@ class CanonicalValue extends IdentityBase {
       return copy;
     }
     if (isDate(value) || (pass.anyRealm && isDateOfAnyRealm(value))) {
+      beforeCopying(pass, bytesOfObject);
       const copy = immutableDate(value);
       CanonicalValue.mark(copy, 0, 0);
       return Object.freeze(copy);
@@ -196,6 +207,7 @@ class CanonicalValue extends IdentityBase {
   }
 
   private static visitArray(value: readonly unknown[], pass: CanonicalPass, size: number, previous: unknown): object {
+    beforeCopying(pass, value.length * sizeOfValue);
     const copy = pass.origin === 'decoded' ? (value as unknown[]) : copyOfArray(value);
     CanonicalValue.markContainer(copy, CanonicalValue.visitElements(copy, pass, previous), pass.size - size);
     return copy;
@@ -206,6 +218,7 @@ class CanonicalValue extends IdentityBase {
     const copy = pass.origin === 'decoded' ? value : copyOfRecord(value);
     if (isSpreadTable) Reflect.deleteProperty(copy, rowsSymbol);
     const keys = Object.keys(copy);
+    beforeCopying(pass, keys.length * sizeOfValue);
     if (keys.length === 0) pass.onEmptyObject?.();
     // Listing 1,000 values takes 5 µs, versus 80 µs for looking up each key. The copy has no getters.
     const fields = isLargeAndFast(keys.length) ? Object.values(copy) : null;
@@ -322,7 +335,53 @@ function childOf(value: unknown, key: string | number): unknown {
 
 function grow(pass: CanonicalPass, size: number): void {
   pass.size += size;
-  if (pass.size > maxSize) throw new NotPlain(`the value exceeds the snapshot limit of ${maxSize} bytes`);
+  if (pass.size > maxSize) throw tooLarge();
+}
+
+const tooLarge = (): NotPlain => new NotPlain(`the value exceeds the snapshot limit of ${maxSize} bytes`);
+
+/**
+ * Refuses an oversized value before its copy fills the heap. An object is copied once for each path to it, so a small
+ * value can expand to gigabytes. Sharing the copies instead would show in `===`, and differ after a snapshot.
+ */
+function beforeCopying(pass: CanonicalPass, bytes: number): void {
+  pass.copyBudget -= bytesOfObject + bytes;
+  if (pass.copyBudget >= 0 || pass.origin === 'decoded') return;
+  pass.copyBudget = Infinity;
+  if (expandedSizeOf(pass.root, new Map(), 0) > maxSize + sizeOfValue) throw tooLarge();
+}
+
+/**
+ * Returns what `sizeOf` would return for the canonical form of a value, or any number above the limit. It checks
+ * nothing else.
+ * @param known the sizes of the objects so far, so that each is read once
+ */
+function expandedSizeOf(value: unknown, known: Map<object, number>, depth: number): number {
+  if (typeof value !== 'object' || value === null || isCanonical(value)) return sizeOf(value);
+  if (isBytes(value)) return sizeOfValue + value.byteLength;
+  if (isTable(value)) return expandedSizeOf(Table.pagesOf(value), known, depth);
+  let size = known.get(value);
+  if (size !== undefined) return size;
+  size = sizeOfValue;
+  if (depth > maxDepth) return size;
+  // This ends a cycle.
+  known.set(value, size);
+  for (const part of Array.isArray(value) ? (value as unknown[]) : Object.values(value)) {
+    size += expandedSizeOf(part, known, depth + 1);
+    if (size > maxSize + sizeOfValue) break;
+  }
+  known.set(value, size);
+  return size;
+}
+
+function runPass(
+  root: unknown,
+  rules: Pick<CanonicalPass, 'origin' | 'anyRealm' | 'onEmptyObject'>,
+  previous?: unknown,
+): unknown {
+  const { origin, anyRealm, onEmptyObject } = rules;
+  const pass = { origin, anyRealm, onEmptyObject, root, path: [], size: 0, copyBudget: uncheckedCopyBytes };
+  return CanonicalValue.visit(root, pass, previous);
 }
 
 /**
@@ -334,20 +393,12 @@ function grow(pass: CanonicalPass, size: number): void {
  * @throws NotPlain if the value is not plain data, is circular, or is too deep or too large
  */
 export function canonical<Value>(value: Value, previous?: unknown, onEmptyObject?: () => void): Value {
-  return CanonicalValue.visit(
-    value,
-    { origin: 'computed', anyRealm: false, path: [], size: 0, onEmptyObject },
-    previous,
-  ) as Value;
+  return runPass(value, { origin: 'computed', anyRealm: false, onEmptyObject }, previous) as Value;
 }
 
 /** Like `canonical`, but also accepts the tables of other copies of Flotilla, and converts them. */
 export function canonicalMixed<Value>(value: Value, previous?: unknown, onEmptyObject?: () => void): Value {
-  return CanonicalValue.visit(
-    value,
-    { origin: 'mixed', anyRealm: false, path: [], size: 0, onEmptyObject },
-    previous,
-  ) as Value;
+  return runPass(value, { origin: 'mixed', anyRealm: false, onEmptyObject }, previous) as Value;
 }
 
 /**
@@ -355,12 +406,12 @@ export function canonicalMixed<Value>(value: Value, previous?: unknown, onEmptyO
  * their bookkeeping, and accepts the tables of another bundle and the dates and byte arrays of another realm.
  */
 export function canonicalInput(value: unknown): unknown {
-  return CanonicalValue.visit(value, { origin: 'input', anyRealm: true, path: [], size: 0 });
+  return runPass(value, { origin: 'input', anyRealm: true });
 }
 
 /** Like `canonical` or `canonicalMixed`, for a machine's `initial`, which may come from another realm. */
 export function canonicalInitial<Value>(value: Value, origin: 'computed' | 'mixed'): Value {
-  return CanonicalValue.visit(value, { origin, anyRealm: true, path: [], size: 0 }) as Value;
+  return runPass(value, { origin, anyRealm: true }) as Value;
 }
 
 /** Returns the approximate encoded size of a canonical value in bytes, in constant time. */
@@ -404,7 +455,7 @@ export function withParts(container: object, parts: readonly unknown[]): object 
  * containers built from such data.
  */
 export function canonicalInPlace(value: unknown): unknown {
-  return CanonicalValue.visit(value, { origin: 'decoded', anyRealm: false, path: [], size: 0 });
+  return runPass(value, { origin: 'decoded', anyRealm: false });
 }
 
 type Fields = Record<string, unknown>;
