@@ -64,8 +64,9 @@ export async function startFlotilla(
   data: string,
   { flags = [], hasNames }: FlotillaOptions = {},
 ): Promise<LoadedServer> {
-  const server = await ServeProcess.start('--data', data, '--port', '0', ...flags);
-  const metricsUrl = server.address.replace(/^ws/, 'http').replace(/\/?#.*/, '/metrics');
+  const metricsPort = String(await freePort());
+  const server = await ServeProcess.start('--data', data, '--port', '0', '--metrics-port', metricsPort, ...flags);
+  const metricsUrl = `http://127.0.0.1:${metricsPort}/metrics`;
   return {
     pid: server.pid,
     async openRoom(number, pages) {

@@ -46,7 +46,7 @@ export class ServerFleet {
     return found;
   }
 
-  /** Returns the ports of the processes that have a group loaded. All processes must be running. */
+  /** Returns the ports of the processes that have a group loaded. All must be running, and serve their `/metrics`. */
   async owners(): Promise<readonly number[]> {
     const isOwner = async (port: number): Promise<boolean> => {
       const response = await fetch(`http://127.0.0.1:${port}/metrics`, { headers: { connection: 'close' } });

@@ -1,11 +1,12 @@
 /** Helpers shared by the subcommands of `flotilla`. */
-import { createServer, type Server } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
 import { InvalidArgumentError } from 'commander';
 import { writeLines } from '../../signaling-server/operations/output.ts';
 import { RaftError } from '../errors.ts';
 import type { LogFields, Logger } from '../host/logger.ts';
 import { LevelDatabase } from '../storage/key-value/leveldb.ts';
+import type { FlotillaServer } from '../server/flotilla-server.ts';
 import type { AlwaysOn } from './always-on.ts';
 import { prometheusContentType, prometheusText } from '../node/prometheus.ts';
 
@@ -70,11 +71,24 @@ export async function openDatabase(directory: string, log: Log, ending: AbortSig
   return null;
 }
 
-export async function serveMetrics(members: Pick<AlwaysOn, 'groups'>, port: number, host: string): Promise<Server> {
-  const server = createServer(({ url }, response) => {
-    if (url !== '/metrics') response.writeHead(404).end();
-    else response.writeHead(200, { 'Content-Type': prometheusContentType }).end(prometheusText(members.groups));
-  });
+/** Listens on the operator's port. For a server, it also has the server's own figures, and the causes of `/readyz`. */
+export async function serveMetrics(
+  members: Pick<AlwaysOn, 'groups'>,
+  port: number,
+  host: string,
+  monitoring?: Pick<FlotillaServer, 'metrics' | 'readiness'>,
+): Promise<Server> {
+  async function answer({ url }: IncomingMessage, response: ServerResponse): Promise<void> {
+    if (url === '/metrics') {
+      const text = ((await monitoring?.metrics()) ?? '') + prometheusText(members.groups);
+      response.writeHead(200, { 'Content-Type': prometheusContentType }).end(text);
+    } else if (url === '/readyz' && monitoring !== undefined) {
+      const readiness = await monitoring.readiness();
+      response.writeHead(readiness.status === 'ok' ? 200 : 503, { 'Content-Type': 'application/json' });
+      response.end(`${JSON.stringify(readiness)}\n`);
+    } else response.writeHead(404).end();
+  }
+  const server = createServer((request, response) => void answer(request, response).catch(() => response.destroy()));
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
     server.listen(port, host, resolve);

@@ -1,6 +1,7 @@
 /** `flotilla serve`: its options, and its log. */
 import { once } from 'node:events';
 import { statSync } from 'node:fs';
+import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
@@ -120,7 +121,7 @@ export function addServe(program: Command): void {
       new Option('--log-level <level>', 'also log the events of the groups, from this level up').choices(logLevels),
     )
     .addOption(
-      new Option('--metrics-port <n>', 'also serve /metrics on this port, with series for each group').argParser(
+      new Option('--metrics-port <n>', 'serve /metrics, and /readyz with its causes, on this port').argParser(
         parsePort,
       ),
     )
@@ -226,6 +227,7 @@ async function run(options: ServeOptions, hasData: boolean): Promise<number> {
   const store = await openStore(postgres, init, log, ending);
   if (store === null) return 0;
   const server = await startServer(store, init);
+  let metrics: Server | undefined;
   try {
     log({ event: 'listening', address: server.address }, `listening; connect with server: '${server.address}'`);
     if (options.iceServers === undefined) {
@@ -233,9 +235,8 @@ async function run(options: ServeOptions, hasData: boolean): Promise<number> {
       log({ event: 'no-ice-servers', message }, message);
     }
     if (options.metricsPort !== undefined) {
-      const { port } = (
-        await serveMetrics(server.members, options.metricsPort, options.metricsHost)
-      ).address() as AddressInfo;
+      metrics = await serveMetrics(server.members, options.metricsPort, options.metricsHost, server.monitoring);
+      const { port } = metrics.address() as AddressInfo;
       log({ event: 'metrics', port }, `metrics at http://${options.metricsHost}:${port}/metrics`);
     }
     if (!ending.aborted) await once(ending, 'abort');
@@ -243,6 +244,7 @@ async function run(options: ServeOptions, hasData: boolean): Promise<number> {
     log({ event: 'closing', signal }, `shutting down after ${signal}`);
   } finally {
     await server.close();
+    metrics?.close().closeAllConnections();
   }
   // The process normally exits once all links are closed. This timer is only a fallback.
   setTimeout(() => process.exit(0), maxClosingMs).unref();

@@ -4,6 +4,7 @@ import { chooseUpgrades, isWebSocket } from '../../signaling-server/http-hooks.t
 import { completeOptions, type SignalingServerOptions } from '../../signaling-server/options.ts';
 import { listen, SignalingServerError } from '../../signaling-server/server.ts';
 import type { LogOnlyGroup } from '../server/hosting/groups/leadership.ts';
+import type { FlotillaServer } from '../server/flotilla-server.ts';
 import { serveFile, type Site } from '../server/node/static/application-files.ts';
 import type { ServerSettings } from '../server/hosting/catalog/server-settings.ts';
 import type { NamespaceStore } from '../server/namespaces/namespace-store.ts';
@@ -31,6 +32,7 @@ export interface RunningServer {
   readonly address: string;
   /** Provides the currently loaded groups, for metrics. */
   readonly members: { readonly groups: readonly LogOnlyGroup[] };
+  readonly monitoring: Pick<FlotillaServer, 'metrics' | 'readiness'>;
   /** Unloads all groups, stops listening and closes the store. The server remains a member of its groups. */
   close(): Promise<void>;
 }
@@ -84,7 +86,7 @@ export async function startServer(store: NamespaceStore, init: ServerInit): Prom
         return namespaces.servers.flatMap(({ core }) => core.groups);
       },
     };
-    return { address: server.address(), members, close };
+    return { address: server.address(), members, monitoring: server, close };
   } catch (error) {
     await close();
     throw error;

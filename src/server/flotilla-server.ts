@@ -8,6 +8,7 @@ import type { RestoreResult } from './hosting/procedures/restore.ts';
 import type { DisconnectOptions } from './namespaces/account.ts';
 import type { DeleteResult } from './namespaces/delete-call.ts';
 import type { DeleteOptions, ServerGroupInfo, ServerRecoverOptions, RestoreOptions } from './namespaces/operations.ts';
+import type { ServerReadiness } from './node/http/monitoring.ts';
 import type { FeedChange, ChangesOptions, FeedOptions } from './backend/feed/feed-options.ts';
 
 /** A server that connects pages and hosts their groups, inside your own HTTP server. Returned by `createServer`. */
@@ -46,6 +47,10 @@ export interface FlotillaServer extends AsyncDisposable {
   disconnect(options: DisconnectOptions): Promise<void>;
   /** Lists the groups of all namespaces, sorted by namespace and id. Opens none of them. */
   groups(): Promise<readonly ServerGroupInfo[]>;
+  /** Returns the status of `/readyz`, with the number of groups and of each problem. Serve it only to operators. */
+  readiness(): Promise<ServerReadiness>;
+  /** Returns the figures of this process in the text format of Prometheus. Serve them only to operators. */
+  metrics(): Promise<string>;
   /**
    * Deletes a group, or all groups of a namespace. Pages cannot register it again; only `restore` with a file undoes
    * this.

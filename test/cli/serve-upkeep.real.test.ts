@@ -126,14 +126,13 @@ test('--forget-after deletes a group once it is unused', async () => {
 test('serves health and metrics under a path prefix, with group ids only on the metrics port', async () => {
   const port = String(await freePort());
   const address = ['--host', '127.0.0.1', '--port', port, '--url', `ws://127.0.0.1:${port}/sync`];
-  const server = await ServerProcess.start(freshDirectory(), ...address, '--metrics-port', '0');
+  const server = await ServerProcess.start(freshDirectory(), ...address);
   const { group } = await keptGroup(server);
   expect((await fetch(server.at('/healthz'))).status).toBe(200);
   expect(await server.readiness()).toEqual({ status: 'ok', groups: 1, open: 1, withoutMajority: 0 });
-  const figures = await (await fetch(server.at('/metrics'))).text();
-  expect(figures).toContain('flotilla_server_open_groups 1');
-  expect(figures).not.toContain(group.id);
-  const metrics = await server.until(({ event }) => event === 'metrics');
-  const all = await (await fetch(`http://127.0.0.1:${String(metrics.port)}/metrics`)).text();
+  expect(await (await fetch(server.at('/readyz'))).json()).toEqual({ status: 'ok' });
+  expect(await (await fetch(server.at('/metrics'))).text()).not.toContain('flotilla_');
+  const all = await (await fetch(await server.atMetricsPort('/metrics'))).text();
+  expect(all).toContain('flotilla_server_open_groups 1');
   expect(all).toContain(`flotilla_term{group="${group.id}"`);
 });

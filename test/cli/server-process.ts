@@ -51,10 +51,13 @@ export class ServerProcess {
   readonly process: ChildProcess;
   readonly log: LogLine[] = [];
   readonly #exit: Promise<unknown[]>;
+  readonly #command: string;
   #changed: () => void = () => undefined;
 
   private constructor(args: readonly string[], command = cli) {
-    this.process = spawn(process.execPath, [command, 'serve', '--json', '--port', '0', ...args], {
+    this.#command = command;
+    const metrics = command === cli ? ['--metrics-port', '0'] : [];
+    this.process = spawn(process.execPath, [command, 'serve', '--json', '--port', '0', ...metrics, ...args], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     this.#exit = once(this.process, 'exit');
@@ -136,7 +139,13 @@ export class ServerProcess {
   }
 
   async readiness(): Promise<unknown> {
-    return (await fetch(this.at('/readyz'))).json();
+    // Earlier releases have the counts on their main port.
+    return (await fetch(this.#command === cli ? await this.atMetricsPort('/readyz') : this.at('/readyz'))).json();
+  }
+
+  async atMetricsPort(path: string): Promise<string> {
+    const { port } = await this.until(({ event }) => event === 'metrics');
+    return `http://127.0.0.1:${String(port)}${path}`;
   }
 
   /** Sends the signals, and returns the exit status or the signal that terminated the process. */

@@ -67,7 +67,7 @@ export async function createInPage(address: string): Promise<List> {
   return group;
 }
 
-export async function metric({ at }: Mounted, name: string): Promise<number> {
-  const text = await (await fetch(at('/sync/metrics'))).text();
+export async function metric({ flotilla }: Mounted, name: string): Promise<number> {
+  const text = await flotilla.metrics();
   return Number(new RegExp(`^flotilla_${name} (.+)$`, 'm').exec(text)?.[1]);
 }

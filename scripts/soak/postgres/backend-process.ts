@@ -58,6 +58,10 @@ function failureOf(error: unknown): object {
 }
 
 const http = createHttpServer((request, response) => {
+  if (request.url === '/metrics') {
+    void flotilla.metrics().then((text) => response.end(text));
+    return;
+  }
   void handle(request.url ?? '')
     .catch(failureOf)
     .then((body) => response.end(JSON.stringify(body)));

@@ -64,7 +64,7 @@ export interface ServerPlatform {
 /** What `/readyz` counts: groups with a problem, feeds that lag, and namespaces whose `onOpen` throws. */
 export type ReadinessCause = ProblemCause | 'feed-behind' | 'on-open-failed';
 
-/** The body of `/readyz`. */
+/** The status of `/readyz` for one namespace, with its causes. */
 export interface Readiness {
   readonly status: 'ok' | 'not-storing' | 'needs-restore' | 'group-failed' | 'no-majority' | 'feed-behind';
   /** The number of hosted groups. `open` is the number that are currently loaded. */

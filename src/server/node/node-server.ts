@@ -24,7 +24,13 @@ import type { FlotillaServer } from '../flotilla-server.ts';
 import { ExpiringWarnings } from '../assembly/expiring-warnings.ts';
 import { HttpRouter } from './http/http-router.ts';
 import { intercept } from './http/intercept.ts';
-import { type Monitored, monitoringPages } from './http/monitoring.ts';
+import {
+  type Monitored,
+  monitoringPages,
+  renderMetrics,
+  reportReadiness,
+  type ServerReadiness,
+} from './http/monitoring.ts';
 import { PeerRoutes } from './http/peer-routes.ts';
 import { HttpPeerTransport, peerPath } from './http/peer-transport.ts';
 import { processAddressOf } from './http/process-address.ts';
@@ -328,6 +334,14 @@ export class NodeServer implements FlotillaServer {
 
   groups(): Promise<readonly ServerGroupInfo[]> {
     return this.operations.groups();
+  }
+
+  readiness(): Promise<ServerReadiness> {
+    return reportReadiness(this.#monitored);
+  }
+
+  metrics(): Promise<string> {
+    return renderMetrics(this.#monitored);
   }
 
   delete(options: DeleteOptions): Promise<DeleteResult> {

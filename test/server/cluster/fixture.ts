@@ -33,8 +33,8 @@ export interface ChildOwner extends Reachable {
 
 const reachable = (port: number): Reachable => ({ port, at: (path) => `http://127.0.0.1:${port}${path}` });
 
-export async function metricOf({ at }: Reachable, name: string): Promise<number> {
-  const text = await (await fetch(at('/sync/metrics'))).text();
+export async function metricOf({ flotilla }: LocalProcess, name: string): Promise<number> {
+  const text = await flotilla.metrics();
   return Number(new RegExp(`^flotilla_server_${name} (.+)$`, 'm').exec(text)?.[1]);
 }
 

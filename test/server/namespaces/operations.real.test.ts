@@ -22,7 +22,7 @@ const storesOf = (root: string, name: string): readonly string[] => {
   const files = existsSync(folder) ? readdirSync(folder).filter((file) => file.endsWith('.flotilla')) : [];
   return files.sort().map((file) => join(folder, file));
 };
-const readiness = async ({ at }: Mounted): Promise<unknown> => (await fetch(at('/sync/readyz'))).json();
+const readiness = ({ flotilla }: Mounted): Promise<unknown> => flotilla.readiness();
 const untilReleased = (server: Mounted): Promise<void> =>
   expect.poll(() => metric(server, 'server_open_names'), polling).toBe(1);
 const untilDeleted = (group: List): Promise<void> =>

@@ -162,8 +162,8 @@ test("O4 undoing the deletion of a page's group returns the namespace that `open
 test('O1 reports the two groups that a server of 0.3.0 has left, and serves the same one', async () => {
   const { directory, ids } = directoryOf030('two groups');
   const [served, other = ''] = ids;
-  const { flotilla, log, at } = await mount(withAccounts, directory);
-  const readiness = async (): Promise<string> => (await fetch(at('/sync/readyz'))).text();
+  const { flotilla, log } = await mount(withAccounts, directory);
+  const readiness = async (): Promise<string> => JSON.stringify(await flotilla.readiness());
   expect((await flotilla.open(board)).id).toBe(served);
   expect(log).toContainEqual(expect.objectContaining({ subject: 'surplus groups' }));
   expect(await readiness()).toContain('"surplus-group":1');

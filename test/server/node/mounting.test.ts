@@ -42,11 +42,12 @@ const frameworks: Readonly<Record<string, (flotilla: FlotillaServer) => Server>>
 test.for(Object.entries(frameworks))('hosts a group in %s, and leaves other paths alone', async ([, start]) => {
   const flotilla = await create();
   const origin = `http://127.0.0.1:${await portOf(start(flotilla))}`;
-  expect((await fetch(`${origin}/sync/readyz`)).status).toBe(200);
+  const ready = await fetch(`${origin}/sync/readyz`);
+  expect([ready.status, await ready.json()]).toEqual([200, { status: 'ok' }]);
   const group = await createInPage(flotilla.address('board'));
   expect(await group.propose('one')).toBe(1);
   expect(group.status().server).toEqual({ isHosted: true, problem: null });
-  for (const path of ['/', '/keep', '/metrics', '/synchronous/keep', '/sync/other']) {
+  for (const path of ['/', '/keep', '/sync/metrics', '/synchronous/keep', '/sync/other']) {
     expect(await (await fetch(origin + path)).text()).toBe('application');
   }
 });

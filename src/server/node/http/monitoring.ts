@@ -1,8 +1,10 @@
-/** The pages for load balancers and monitoring: `/healthz`, `/readyz` and `/metrics`. */
+/**
+ * The pages for load balancers, `/healthz` and `/readyz`, and the operator's figures. Anybody can read the pages, so
+ * they have only a status.
+ */
 import type { ServerResponse } from 'node:http';
 import type { SignalingEndpoint } from '../../../../signaling-server/endpoint.ts';
 import { unlessAborted } from '../../../group/calls.ts';
-import { prometheusContentType } from '../../../node/prometheus.ts';
 import { type Readiness, type ReadinessCause, readinessOrder } from '../../hosting/server-core.ts';
 import type { NamespaceRegistry } from '../../namespaces/namespace-registry.ts';
 import type { NamespaceSweep } from '../../namespaces/namespace-sweep.ts';
@@ -55,8 +57,17 @@ async function readinessOf({ namespaces, sweep }: Monitored): Promise<Readiness>
   };
 }
 
-/** Renders the public `/metrics` page. It contains no namespaces or group ids, because any client can read it. */
-async function renderMetrics(server: Monitored): Promise<string> {
+/** The status of `/readyz`, with its causes. */
+export interface ServerReadiness extends Omit<Readiness, 'status'> {
+  readonly status: Readiness['status'] | 'closing';
+}
+
+export async function reportReadiness(server: Monitored): Promise<ServerReadiness> {
+  return { ...(await readinessOf(server)), ...(server.isClosing() && { status: 'closing' }) };
+}
+
+/** Renders the server's figures for Prometheus. */
+export async function renderMetrics(server: Monitored): Promise<string> {
   const { namespaces, signaling, forwarder, load } = server;
   const { groups, open, withoutMajority, problems } = await readinessOf(server);
   const topics = namespaces.servers.reduce((sum, { core }) => sum + core.topics.size, 0);
@@ -104,16 +115,5 @@ type MonitoringPage = (server: Monitored, response: ServerResponse) => Promise<v
 /** The pages by their path, relative to the server's URL. */
 export const monitoringPages: ReadonlyMap<string, MonitoringPage> = new Map<string, MonitoringPage>([
   ['/healthz', (server, response) => sendStatus(response, { status: healthOf(server) })],
-  [
-    '/readyz',
-    async (server, response) =>
-      sendStatus(response, { ...(await readinessOf(server)), ...(server.isClosing() && { status: 'closing' }) }),
-  ],
-  [
-    '/metrics',
-    async (server, response) => {
-      const text = await renderMetrics(server);
-      response.writeHead(200, { 'content-type': prometheusContentType }).end(text);
-    },
-  ],
+  ['/readyz', async (server, response) => sendStatus(response, { status: (await reportReadiness(server)).status })],
 ]);

@@ -71,7 +71,7 @@ test('H8 delivers what a server without onOpen has committed, and reports the fe
   await write(await restart(false));
   hook.before = () => Promise.reject(new Error('the table is missing'));
   const last = await restart(true);
-  const readiness = async (): Promise<unknown> => (await fetch(last.at('/sync/readyz'))).json();
+  const readiness = (): Promise<unknown> => last.flotilla.readiness();
   await expect.poll(readiness, polling).toMatchObject({ status: 'feed-behind' });
   expect(await metric(last, 'server_lagging_feeds')).toBe(1);
   expect(await metric(last, 'server_failing_names')).toBe(1);
