@@ -9,7 +9,7 @@ import type { GroupId } from '../../src/ids.ts';
 import { readStore } from '../../src/server/hosting/recovery/store-replay.ts';
 import { diskFiles } from '../../src/server/node/disk-files.ts';
 import { storeNewMember } from '../../src/storage/new-member.ts';
-import { groupId, temporaryFolder } from '../server/hosting/fixture.ts';
+import { groupId, openCore, temporaryFolder } from '../server/hosting/fixture.ts';
 import { ProjectFolder } from '../vite/releases/project-folder.ts';
 import { BackupSite } from './backup-site.ts';
 
@@ -28,6 +28,21 @@ function storeOf({ folder }: BackupSite, id: GroupId): string {
 
 const rollBack = (file: string): Promise<boolean> =>
   rollBackGroup(new WorkerClient('http://localhost', 'token'), file, {}, () => undefined);
+
+test('a backup of a Worker at maxGroups is whole, and fails until the Worker has room', async () => {
+  const site = await BackupSite.start();
+  const reopen = async (maxGroups: number): Promise<void> => {
+    await site.core.close();
+    site.core = await openCore(site.core.deps.database, { maxGroups });
+  };
+  await reopen(2);
+  expect(await site.backUp()).toMatchObject({ ...ending(1, 'refuses new groups'), named: [] });
+  for (const id of site.ids) expect(readFileSync(storeOf(site, id)).length).toBeGreaterThan(0);
+  expect(await site.restore()).toMatchObject({ status: 0 });
+  await reopen(3);
+  expect(await site.backUp()).toMatchObject(ending(0, 'failed: 0'));
+  for (const id of site.ids) expect(readFileSync(storeOf(site, id)).length).toBeGreaterThan(0);
+});
 
 test('a backup leaves a folder with other files alone, and a restore refuses it', async () => {
   const site = await BackupSite.start();

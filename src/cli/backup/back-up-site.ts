@@ -23,6 +23,10 @@ const publishedFolders = ['public', 'dist'];
 const harmlessName = /^(\.DS_Store|Thumbs\.db|desktop\.ini|lost\+found|\.gitignore|(site|inventory)\.json|.*\.part)$/;
 
 const tooLarge = 'it has outgrown maxGroupBytes, so only its browsers have its latest commands';
+const refusals = {
+  maxGroups: 'it is at maxGroups. Delete groups, or raise that limit',
+  memory: 'its memory is full. Back up again when fewer groups are open',
+} as const;
 const interrupted = 'the backup ended before it was saved';
 
 export interface BackupOptions {
@@ -34,7 +38,7 @@ type Print = (line: string) => void;
 type Outcome = 'saved' | 'unchanged' | 'without data' | 'failed';
 
 /**
- * @returns whether no group is missing or outdated
+ * @returns whether no group is missing or outdated, and the Worker refuses none
  * @throws Error if the folder is refused, or the Worker fails
  */
 export async function backUpSite(
@@ -191,7 +195,7 @@ class BackupRun {
 
   /** Prints the totals, and each group that is missing or outdated. Returns whether the backup is complete. */
   async report(): Promise<boolean> {
-    const { folder, backup, entries, print } = this.#init;
+    const { folder, site, backup, entries, print } = this.#init;
     const totals = Object.entries(this.#counts).map(([outcome, count]) => `${outcome}: ${count}`);
     print(totals.join(', '));
     const stores = await folder.groups();
@@ -205,7 +209,9 @@ class BackupRun {
       print(`${id}: ${gap}`);
     }
     if (!isComplete) print('The backup is incomplete: see the groups named above');
-    return isComplete;
+    if (site.refusesAt === undefined) return isComplete;
+    print(`The Worker refuses new groups, which are therefore in no backup: ${refusals[site.refusesAt]}`);
+    return false;
   }
 }
 

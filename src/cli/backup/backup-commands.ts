@@ -9,7 +9,7 @@ import { tokenVariable, WorkerClient } from './worker-client.ts';
 const siteHelp = 'the address of the site, such as https://board.example.workers.dev';
 const afterHelp = `
 Reads the operator's token from the environment variable ${tokenVariable}.
-Exit status: 0 if complete, 1 if a group is missing or outdated, 2 if the command failed.`;
+Exit status: 0 if complete, 1 if a group is missing, outdated or refused, 2 if the command failed.`;
 
 const print = (line: string): void => writeLines(process.stdout, line);
 

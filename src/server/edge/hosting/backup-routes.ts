@@ -89,13 +89,20 @@ async function reopen({ server, sockets }: BackupTarget, opened: NamespaceServer
   await server.use(() => undefined);
 }
 
-async function describeSite({ database, index, settings }: ServerDeps, key: StoredKey): Promise<Site> {
+function limitReached({ index, settings, groups }: ServerDeps): Site['refusesAt'] {
+  if (index.size >= settings.maxGroups) return 'maxGroups';
+  return groups.memory?.refusesNewGroup() === true ? 'memory' : undefined;
+}
+
+async function describeSite(deps: ServerDeps, key: StoredKey): Promise<Site> {
+  const { database, index, settings } = deps;
   return {
     format: siteFormat,
     keys: { server: key.all(), host: await hostKeysOf(database, index) },
     maxGroupBytes: Math.min(Number.MAX_SAFE_INTEGER, settings.maxGroupBytes),
     maxUploadBytes: maxUploadBytes(settings),
     canRollBack: true,
+    refusesAt: limitReached(deps),
     groups: (await index.all()).map(([id, { usedAt, restore, handedOverBytes }]) => ({
       id,
       usedAt,

@@ -46,6 +46,8 @@ export interface Site {
   readonly maxUploadBytes: number;
   /** Release 0.8.0 omits it. */
   readonly canRollBack?: true;
+  /** The limit at which the Worker now refuses new groups. It has no record of them. 1.0.0-rc.3 omits it. */
+  readonly refusesAt?: 'maxGroups' | 'memory' | undefined;
   readonly groups: readonly SiteGroup[];
   readonly tombstones: readonly Tombstone[];
 }
