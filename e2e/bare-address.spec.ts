@@ -11,6 +11,7 @@ declare const shown: Group<readonly string[], string | Uint8Array, number>;
 const addressOf = (harness: string, given: PageOptions = {}): string =>
   `${harness}library.html?${JSON.stringify(given)}`;
 const goneNotice = (page: Page) => page.getByText('the one that you last had here is gone');
+const earlierButton = (page: Page) => page.getByRole('button', { name: 'Open the earlier list' });
 const storedText = (page: Page): Promise<string> => page.evaluate(() => JSON.stringify([localStorage, sessionStorage]));
 
 /** Opens the page's group with its sync status, and resolves with its id. */
@@ -36,6 +37,7 @@ async function visit(page: Page, address: string, machineName?: string): Promise
 async function expectNoNotice(page: Page): Promise<void> {
   await expect(page.getByRole('status')).toBeVisible();
   await expect(goneNotice(page)).toBeHidden();
+  await expect(earlierButton(page)).toBeHidden();
 }
 
 async function followNewLink(page: Page): Promise<void> {
@@ -74,6 +76,32 @@ test('the bare address opens the last group of its query and machine, and a link
   });
   expect(await page.evaluate(() => JSON.stringify(localStorage))).not.toMatch(/flotilla=|library\.html/);
 });
+
+for (const given of [{}, { member: 'tab' }] as const) {
+  test(`a tracking parameter keeps the last group, and another query offers it, with ${JSON.stringify(given)}`, async ({
+    openTab,
+    harness,
+  }) => {
+    const address = addressOf(harness, given);
+    const page = await openTab(address);
+    const first = await open(page);
+    expect(await visit(page, `${address}&utm_source=mail&fbclid=1`)).toBe(first);
+    await expectNoNotice(page);
+
+    await visit(page, `${address}&ref=ignored`);
+    const second = await visit(page, `${address}&ref=news#/route`);
+    expect(second).not.toBe(first);
+    await Promise.all([page.waitForEvent('load'), earlierButton(page).click()]);
+    expect(await open(page)).toBe(first);
+    await expectNoNotice(page);
+    expect(page.url()).toContain('&ref=news#/route?flotilla=');
+    await Promise.all([page.waitForEvent('load'), page.goBack()]);
+    expect(await open(page)).toBe(second);
+    await expect(earlierButton(page)).toBeVisible();
+    await page.getByRole('button', { name: 'Dismiss' }).click();
+    await expectNoNotice(page);
+  });
+}
 
 test('the link to a new group works while a page waits or has failed, and neither hides the last group @long', async ({
   browser,

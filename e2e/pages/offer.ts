@@ -27,7 +27,9 @@ export type Refusal = (error: unknown) => string;
  * Sets the globals `flotilla`, `options` and `refusal`. The query string supplies the options and the machine version.
  */
 export function offer(library: Flotilla, one: ListMachine, two: ListMachine = one): void {
-  const { version, isShared, ...given } = JSON.parse(decodeURIComponent(location.search.slice(1))) as PageOptions;
+  // Further parameters may follow the options.
+  const query = decodeURIComponent(location.search.slice(1)).replace(/&[^}]*$/, '');
+  const { version, isShared, ...given } = JSON.parse(query) as PageOptions;
   // Promotes new members to voters quickly, because most tests wait for that.
   const options: Options = {
     machine: version === 2 ? two : one,

@@ -9,7 +9,7 @@ import { RaftError } from '../errors.ts';
 import { unlessAborted } from '../group/calls.ts';
 import type { GroupId } from '../ids.ts';
 import { successorKey } from './kept-text.ts';
-import { forgetIfExcluded, type LastGroup, type RememberedAddress } from './remembered-group.ts';
+import { forgetIfExcluded, type LastGroup, offerEarlier, type RememberedAddress } from './remembered-group.ts';
 import { usableLocks } from './required-features.ts';
 import { currentTabDatabase, preferTabDatabase } from './tab-database.ts';
 import { requestLock } from './web-locks.ts';
@@ -79,8 +79,20 @@ async function inTurn<Result>(
   }
 }
 
+interface ChosenGroup {
+  readonly id: GroupId;
+  status(): { readonly member: { readonly durability: string } };
+}
+
+/** Notes for the sync status that the browser has a group at this path, which another query has hidden. */
+async function noteEarlier(created: ChosenGroup, earlier: LastGroup): Promise<void> {
+  if (earlier.kind !== 'known') return;
+  const isGone = created.status().member.durability === 'memory' && (await offeredInvite(earlier.id)) === undefined;
+  if (!isGone) offerEarlier(created.id, earlier.id, earlier.tabDatabase);
+}
+
 /** @param prefersTab whether this is the page's first group, so that it continues with the one before a reload */
-export async function openLastOrNew<Opened extends { readonly id: GroupId }>(
+export async function openLastOrNew<Opened extends ChosenGroup>(
   calls: OpeningCalls<Opened>,
   address: RememberedAddress,
   { prefersTab, signal }: { readonly prefersTab: boolean; readonly signal: AbortSignal | undefined },
@@ -93,7 +105,8 @@ export async function openLastOrNew<Opened extends { readonly id: GroupId }>(
       const now = address.ofBrowser;
       if (now.kind === 'known' && (last.kind !== 'known' || last.id !== now.id)) return null;
       const created = await calls.create();
-      if (now.kind !== 'none') tabStorage.set(successorKey(created.id), '');
+      if (now.kind === 'none') await noteEarlier(created, address.ofPath);
+      else tabStorage.set(successorKey(created.id), '');
       address.rememberInBrowser(created.id, currentTabDatabase());
       return created;
     };

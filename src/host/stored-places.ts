@@ -26,7 +26,7 @@ export const places = [
   'idleTime',
   /** The invite that `captureInvite` holds, and a tab's personal link, until the group is joined. */
   'pendingInvite',
-  /** The group's id, at each address where `openFromUrl` has last had it. */
+  /** The group's id, at each address and path where `openFromUrl` has last had it. */
   'lastAtAddress',
   /** A server's index entry, with the group's topics, invite keys, feed positions and ids of rerun commands. */
   'serverIndex',

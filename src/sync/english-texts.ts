@@ -165,6 +165,8 @@ function englishTexts(noun: string): AllTexts {
     askOwner: `if this lasts, ask an owner of this ${noun} for help`,
     size: (percent) =>
       `This ${noun} is ${percent > 100 ? 'full' : `${percent}% full`}. Delete something, or start a new ${noun}. The server does not save a full ${noun}.`,
+    earlierGroup: `This is a new ${noun}, because this address differs from the one that you used before. Your earlier ${noun} is still in this browser.`,
+    openEarlierGroup: `Open the earlier ${noun}`,
     lastGroupGone: `This is a new ${noun}, because the one that you last had here is gone from this browser. If others have that one, open its link again.`,
     wrongClock: (aheadMs) =>
       `This device's clock is about ${roughDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? 'fast' : 'slow'}, so times and deadlines may look wrong. Check the date, time and time zone in its settings.`,
