@@ -37,7 +37,7 @@ test('a join and a room report a signaling server that is down, and continue whe
   const room = recording();
   const opening = [
     joinGroup({ ...join.options, invite: first.invite }),
-    openRoom({ ...room.options, name: 'kitchen', signaling: url }),
+    openRoom({ ...room.options, name: 'kitchen', signaling: url, create: true }),
   ];
   for (const { causes } of [join, room])
     await expect.poll(() => causes.at(-1), patiently).toEqual({ kind: 'server-unreachable' });
