@@ -35,7 +35,7 @@ describe.each(shapes)('a value that repeats %s', (_, maxReads, shapeOf) => {
       result: null,
       ...(isLarge && { [field]: oversized() }),
     });
-    const log = new SingleLog(defineMachine({ name: 'board', initial: 0 as unknown, apply })).seal();
+    const log = new SingleLog(defineMachine({ name: 'board', initial: 0, apply })).seal();
     expect(log.run(true)).toMatchObject({ kind: 'rejected', reason: expect.stringContaining('limit') as string });
     expect(log.run(false).kind).toBe('applied');
   });

@@ -95,7 +95,6 @@ test.each([
 ])('C39 under %s, a reducer compares tables as its log requires, and a view by their rows', (_, seal, isBlind) => {
   const apply = (table: ReturnType<typeof seats>, owner: string) => {
     const keys: string[] = [];
-    // oxlint-disable-next-line typescript/no-for-in-array -- what a cloning package does
     for (const key in table) keys.push(key);
     return { state: seats(owner), result: [...verdictsOn(table, seats(owner)), keys.length === 0] };
   };

@@ -30,7 +30,7 @@ export function withRowsHidden<Value>(isHidden: boolean, action: () => Value): V
   if (visibility.isHidden === isHidden) return action();
   visibility.isHidden = isHidden;
   const replaced = isHidden ? standIns : [];
-  const originals = replaced.map(([owner, name]): unknown => Reflect.get(owner, name));
+  const originals = replaced.map(([owner, name]) => Reflect.get(owner, name) as unknown);
   // `Reflect.set` does not throw. Rules without pins must still run where the built-in objects are frozen.
   for (const [owner, name, standIn] of replaced) Reflect.set(owner, name, standIn);
   try {
