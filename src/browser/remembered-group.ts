@@ -42,7 +42,7 @@ const itemOf = (id: GroupId, tabDatabase: number | null): string =>
 /** The page's path and query at the time of a call, without tracking parameters, and with the name of its machine. */
 export class RememberedAddress {
   readonly key: string;
-  /** The key of the address without tracking parameters. It is `key`, unless 1.0.0-rc.3 has remembered one with them. */
+  /** It is `key`, unless 1.0.0-rc.3 has remembered this address with its tracking parameters. */
   readonly #untrackedKey: string;
   /** The key of the last group at this path, with any query. */
   readonly #pathKey: string;
