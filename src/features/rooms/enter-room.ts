@@ -81,7 +81,9 @@ export async function enterRoom<State, Command, Result, Value>(
   const plain = normalizeRoomName(name);
   const meant = plain === name.normalize('NFC') ? undefined : () => deriveRoomKey(plain, password, machine.name);
   const progress = { ...(waiting && { waiting }), ...(signal && { signal }) };
-  const request = { wanted: id, isJoinOnly: create === false, ...progress, ...(meant && { meant }) };
+  // A search for an id creates nothing. A join-only one would never try `meant` while another group has the exact name.
+  const isJoinOnly = create === false && (id === null || meant === undefined);
+  const request = { wanted: id, isJoinOnly, ...progress, ...(meant && { meant }) };
   let derived: Promise<RoomKey> | undefined;
   const roomKey = (): Promise<RoomKey> => (derived ??= deriveRoomKey(name, password, machine.name));
 
