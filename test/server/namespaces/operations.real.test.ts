@@ -77,6 +77,7 @@ test('the room of a deleted group gets a new group, even while a page has the ol
       machine: list,
       name: 'the kitchen',
       signaling: signalingOf(flotilla.address('a')),
+      create: true,
     });
     onTestFinished(() => group.close());
     await until(group, ({ server, member }) => server?.isHosted === true && member.role === 'follower');
