@@ -180,7 +180,7 @@ export class Replacements implements GroupFeature {
     const protections = this.#tell((feature) => feature.onStateGivenUp?.(replica));
     const index = indexOfOwnResult(key);
     // The copy comes first, so that every tab which learns of the replacement finds it.
-    if (index !== null) await this.#copy((feature) => feature.onResultsLost?.(replica, index));
+    if (index !== null && (await this.#mustCopy(replica, key))) await this.#copy((feature) => feature.onResultsLost?.(replica, index));
     const isKnown = this.#latest('lastDivergence')?.key === key;
     const saved = this.#save({
       ...(!isKnown && { lastDivergence: { key, at: this.#now } }),
@@ -188,6 +188,14 @@ export class Replacements implements GroupFeature {
     });
     this.#notify();
     await Promise.all([saved, protections]);
+  }
+
+  /** The primary tab copies a state that it has too. It may lack one that another tab has shown, if it has stopped. */
+  async #mustCopy({ isSecondary, member }: AnyReplica, key: string): Promise<boolean> {
+    if (!isSecondary) return true;
+    if (member.components.receipts.check.lastOwn === 0) return false;
+    const stored = await this.#read().catch(() => null);
+    return stored !== null && stored.divergentState !== key && stored.lastDivergence?.key !== key;
   }
 
   async #copy(call: FeatureCall): Promise<void> {

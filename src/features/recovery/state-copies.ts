@@ -16,7 +16,6 @@ const maxUnconfirmedCopies = 3;
 
 export const stateCopies = (context: FeatureContext): GroupFeature => ({
   async onResultsLost(replica, index) {
-    if (replica.isSecondary) return;
     const { receipts, replayCheck } = replica.member.components;
     const { matched, lastWritten } = receipts.check;
     // Only the last receipt of a batch is compared, so `index` may lie beyond commands that the user has never seen.
