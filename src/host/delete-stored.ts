@@ -1,9 +1,11 @@
 /** Carries out the table in `stored-places.ts`. Every deletion of a group's data goes through here. */
 import { RaftError } from '../errors.ts';
+import { serverKeyOf } from '../identity/invite.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
 import { outboxStore, type SharedDatabase } from '../storage/cross-tab-database.ts';
 import type { Database, GroupRecord } from '../storage/database.ts';
 import { deleteReplacedStores, spareStoresOf } from '../storage/replaced-stores.ts';
+import { rootOf } from '../transport/signaling/access-token.ts';
 import type { PagePlaces } from './platform.ts';
 import {
   type Deletion,
@@ -24,6 +26,8 @@ export interface PlaceOwner {
   readonly separateCopies?: readonly GroupId[];
   /** The group that gets a new key with the deletion of its record. */
   readonly renewsKeyOf?: GroupId | undefined;
+  /** Whether the user may sign out later. Default: true in a page, unless she gives way to another account. */
+  readonly leavesTrace?: boolean;
 }
 
 type Step = () => unknown;
@@ -110,6 +114,25 @@ export function deleteStored(
   return deleteWithCopies(owner, kind, group, steps, new Set(owner.separateCopies));
 }
 
+/** Removes a group's record. If the group keeps its user, a page leaves a trace for her later sign-out. */
+function removeRecord(owner: PlaceOwner, kind: Deletion, record: KnownRecord): Promise<void> {
+  const {
+    database,
+    pagePlaces,
+    renewsKeyOf,
+    leavesTrace = pagePlaces !== undefined && kind !== 'accountChange',
+  } = owner;
+  const { group, signaling, account, origin } = record;
+  const identities = database.groupIdentities;
+  if (identities !== undefined && renewsKeyOf === group) return identities.removeAndRenew(group);
+  const keepsUser = signaling !== undefined && account === undefined && origin === undefined;
+  if (identities === undefined || !leavesTrace || !keepsUser) return database.removeGroup(group);
+  return identities.removeAndTrace(group, {
+    serverKey: serverKeyOf(signaling),
+    serverRoot: signaling && rootOf(signaling),
+  });
+}
+
 /** @param skipped the copies to leave out. It grows, so that damaged records that name each other end the recursion. */
 async function deleteWithCopies(
   owner: PlaceOwner,
@@ -144,8 +167,7 @@ async function deleteWithCopies(
     },
     async member() {
       // The record goes first: with a record but no store, the group could be neither opened nor joined.
-      const identities = owner.renewsKeyOf === group ? database.groupIdentities : undefined;
-      await (identities?.removeAndRenew(group) ?? database.removeGroup(group));
+      await removeRecord(owner, kind, record);
       if (record.store !== undefined) await database.removeGroup(record.store);
     },
   };

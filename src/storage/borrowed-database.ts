@@ -83,6 +83,7 @@ export function borrowDatabase(database: Database & Partial<SharedDatabase>): Da
   return {
     host: database.host,
     keys: database.keys,
+    ...(database.groupIdentities && { groupIdentities: database.groupIdentities }),
     groups: () => inDatabase(() => database.groups()),
     group: (group) => inDatabase(() => database.group(group)),
     addGroup: (record) => inDatabase(() => database.addGroup(record)),

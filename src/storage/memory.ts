@@ -4,7 +4,7 @@ import { RaftError } from '../errors.ts';
 import type { GroupId, HostId } from '../ids.ts';
 import { outboxNumbers, type SharedDatabase } from './cross-tab-database.ts';
 import type { GroupChange, GroupRecord } from './database.ts';
-import type { GroupIdentities } from './group-identities.ts';
+import type { FormerServer, GroupIdentities } from './group-identities.ts';
 import { MemoryRecords, MemoryTables } from './memory-records.ts';
 import { RecordDatabase } from './record-storage.ts';
 import type { RecordTables } from './record-tables.ts';
@@ -16,6 +16,8 @@ export class MemoryStores {
   readonly disks: Map<GroupId, MemoryTables> = new Map();
   /** The identities that sign-outs have created, oldest first. @internal */
   readonly identities: { readonly group: GroupId; readonly identity: HostIdentity }[] = [];
+  /** The traces of deleted copies. @internal */
+  readonly traces: Map<GroupId, FormerServer> = new Map();
 }
 
 export class MemoryDatabase extends RecordDatabase implements SharedDatabase {
@@ -32,8 +34,16 @@ export class MemoryDatabase extends RecordDatabase implements SharedDatabase {
     find: (host) =>
       Promise.resolve(this.#stores.identities.find(({ identity }) => identity.host === host)?.identity ?? null),
     removeAndRenew: async (group) => {
-      this.#stores.identities.push({ group, identity: await makeIdentity() });
+      await this.#renew(group);
       await this.removeGroup(group);
+    },
+    removeAndTrace: (group, server) => {
+      this.#stores.traces.set(group, server);
+      return this.removeGroup(group);
+    },
+    renewDeleted: async (isCovered) => {
+      const { traces, groups } = this.#stores;
+      for (const [group, server] of traces) if (isCovered(server) && !groups.has(group)) await this.#renew(group);
     },
   };
 
@@ -43,6 +53,11 @@ export class MemoryDatabase extends RecordDatabase implements SharedDatabase {
     this.host = host;
     this.keys = keys;
     this.#stores = stores;
+  }
+
+  async #renew(group: GroupId): Promise<void> {
+    this.#stores.identities.push({ group, identity: await makeIdentity() });
+    this.#stores.traces.delete(group);
   }
 
   override listed(): Promise<ReadonlyMap<GroupId, GroupRecord>> {

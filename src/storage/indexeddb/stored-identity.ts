@@ -1,9 +1,8 @@
 /** Reads, creates and replaces the host identity in an IndexedDB database, and the identities of single groups. */
-import { toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
 import { type HostIdentity, hostIdOfKey, isKeyPair, makeIdentity } from '../../identity/host-keys.ts';
-import { subtle } from '../../identity/subtle.ts';
 import type { GroupId, HostId } from '../../ids.ts';
+import { type FormerServer, groupHash } from '../group-identities.ts';
 import { type IndexedDbConnection, isDuplicateKey, readAtOnce, writeAtOnce } from './indexeddb-connection.ts';
 
 interface StoredIdentity {
@@ -76,11 +75,6 @@ async function storeIdentity(connection: IndexedDbConnection, what: string, befo
   });
 }
 
-/** Names a group by a hash, so that the database does not show which groups its users have signed out of. */
-async function groupKey(group: GroupId): Promise<['group', string]> {
-  return ['group', toBase64Url(new Uint8Array(await subtle.digest('SHA-256', new TextEncoder().encode(group))))];
-}
-
 function readRow(connection: IndexedDbConnection, key: ['group' | 'keys', string]): Promise<unknown> {
   return connection.use("reading a group's key", (database) => readAtOnce(database, 'host', (store) => store.get(key)));
 }
@@ -93,15 +87,47 @@ export async function findIdentity(connection: IndexedDbConnection, host: HostId
 
 /** Returns the identity that the last sign-out has given to a group, or null. */
 export async function readGroupIdentity(connection: IndexedDbConnection, group: GroupId): Promise<HostIdentity | null> {
-  const host = await readRow(connection, await groupKey(group));
+  const host = await readRow(connection, ['group', await groupHash(group)]);
   return typeof host === 'string' ? findIdentity(connection, host as HostId) : null;
 }
 
-/** Generates an identity for a group. Returns the function that stores it in a transaction on the table `host`. */
-export async function prepareGroupIdentity(group: GroupId): Promise<(transaction: IDBTransaction) => void> {
-  const [{ host, keys }, key] = await Promise.all([makeIdentity(), groupKey(group)]);
+/** Changes the table `host`, in the transaction that deletes a group or in one of its own. */
+export type IdentityChange = (transaction: IDBTransaction) => void;
+
+/** Generates an identity for the group with this `groupHash`. */
+export async function prepareGroupIdentity(hash: string): Promise<IdentityChange> {
+  const { host, keys } = await makeIdentity();
   return (transaction) => {
-    transaction.objectStore('host').put(keys, ['keys', host]);
-    transaction.objectStore('host').put(host, key);
+    const table = transaction.objectStore('host');
+    table.put(keys, ['keys', host]);
+    table.put(host, ['group', hash]);
+    table.delete(['deleted', hash]);
   };
+}
+
+export function prepareTrace(hash: string, server: FormerServer): IdentityChange {
+  return (transaction) => transaction.objectStore('host').put(server, ['deleted', hash]);
+}
+
+/** See `GroupIdentities.renewDeleted`. */
+export async function renewDeleted(
+  connection: IndexedDbConnection,
+  stored: Iterable<GroupId>,
+  isCovered: (server: FormerServer) => boolean,
+): Promise<void> {
+  const range = IDBKeyRange.bound(['deleted'], ['deleted', []]);
+  const [keys, servers] = await connection.use('listing the deleted groups', (database) =>
+    readAtOnce(database, 'host', (store) => Promise.all([store.getAllKeys(range), store.getAll(range)])),
+  );
+  const skipped = new Set(await Promise.all([...stored].map(groupHash)));
+  const hashes = keys.flatMap(([, hash = ''], i) =>
+    isCovered(servers[i] as FormerServer) && !skipped.has(hash) ? hash : [],
+  );
+  if (hashes.length === 0) return;
+  const changes = await Promise.all(hashes.map(prepareGroupIdentity));
+  await connection.use('renewing the keys of deleted groups', (database) =>
+    writeAtOnce(database, ['host'], (transaction) => {
+      for (const change of changes) change(transaction);
+    }),
+  );
 }

@@ -9,6 +9,7 @@ import { BaseLevelDatabase } from './leveldb-base.ts';
 import { inLevelDb } from './leveldb-records.ts';
 import type { KeyValueStore } from './key-value-store.ts';
 import { StoreLevel } from './store-level.ts';
+import { StoredIdentities } from './stored-identities.ts';
 
 /** Options of `openDatabase`. */
 export interface DatabaseOptions {
@@ -71,7 +72,10 @@ export async function openDatabase(options: DatabaseOptions): Promise<KeyValueDa
       }
     };
     let closed: Promise<void> | undefined;
-    return Object.assign(database, { close: () => (closed ??= close()) });
+    return Object.assign(database, {
+      groupIdentities: new StoredIdentities(database),
+      close: () => (closed ??= close()),
+    });
   } catch (error) {
     unlock();
     throw error;

@@ -36,6 +36,16 @@ import type { CompressionOption } from '../compressed-backup.ts';
 import type { KnownDurability, WriteOptions } from '../storage.ts';
 import { exportGroup } from '../write-backup.ts';
 
+/** Notes to write. A null text deletes its note. */
+export type Notes = readonly (readonly [key: string, text: string | null])[];
+
+const noteOperations = (notes: Notes): LevelOperation[] =>
+  notes.map(([key, text]) =>
+    text === null
+      ? { type: 'del', key: noteKey(key) }
+      : { type: 'put', key: noteKey(key), value: new TextEncoder().encode(text) },
+  );
+
 /** A host's persistent data in the LevelDB format: its identity and the stores of all its groups. */
 export class BaseLevelDatabase extends RecordDatabase implements AsyncDisposable {
   override readonly host: HostId;
@@ -224,12 +234,17 @@ export class BaseLevelDatabase extends RecordDatabase implements AsyncDisposable
     await this.#remove(group, 'with-record');
   }
 
+  /** Does what `removeGroup` does, and writes notes in the same batch. @internal */
+  removeWithNotes(group: GroupId, notes: Notes): Promise<void> {
+    return this.#remove(group, 'with-record', notes);
+  }
+
   /** @internal */
   removeStore(store: GroupId): Promise<void> {
     return this.#remove(store, 'store-only');
   }
 
-  async #remove(group: GroupId, scope: 'with-record' | 'store-only'): Promise<void> {
+  async #remove(group: GroupId, scope: 'with-record' | 'store-only', notes: Notes = []): Promise<void> {
     const ownership = this.#ownership(group);
     await inLevelDb(`deleting group ${group}`, () =>
       ownership.queue.run(async () => {
@@ -243,7 +258,7 @@ export class BaseLevelDatabase extends RecordDatabase implements AsyncDisposable
         if (keys.length === 0) return;
         keys.push(...singleTables.map((table) => singleKey(table, group)));
         const deletions = keys.map((key): LevelOperation => ({ type: 'del', key }));
-        await this.#write(deletions, ownership.batchEnd !== null);
+        await this.#write([...deletions, ...noteOperations(notes)], ownership.batchEnd !== null);
         ownership.claim(null);
       }),
     );
@@ -299,20 +314,12 @@ export class BaseLevelDatabase extends RecordDatabase implements AsyncDisposable
   }
 
   /**
-   * Writes several notes atomically. A null text deletes the note.
+   * Writes several notes atomically.
    * @param isPostponed see `LevelConnection.postpone`
    * @internal
    */
-  async writeNotes(
-    notes: readonly (readonly [key: string, text: string | null])[],
-    isPostponed = false,
-  ): Promise<void> {
-    const operations = notes.map(([key, text]) =>
-      text === null
-        ? { type: 'del' as const, key: noteKey(key) }
-        : { type: 'put' as const, key: noteKey(key), value: new TextEncoder().encode(text) },
-    );
-    await inLevelDb('writing notes', () => this.#write(operations, isPostponed));
+  async writeNotes(notes: Notes, isPostponed = false): Promise<void> {
+    await inLevelDb('writing notes', () => this.#write(noteOperations(notes), isPostponed));
   }
 
   /** Describes every store in the database and verifies its checksums. */
