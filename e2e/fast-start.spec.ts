@@ -1,7 +1,7 @@
 /** The early socket and the shell of `fastStart()`, in the starter under a strict Content Security Policy. */
 import type { Page, WebSocket as PageSocket } from 'playwright/test';
 import type { Plugin } from 'vite';
-import { signOutName } from '../src/browser/sign-out-listener.ts';
+import { signOutName } from '../src/browser/recent-sign-outs.ts';
 import { fastStart } from '../src/vite/index.ts';
 import { expect } from './fixtures.ts';
 import { add, button, cards, linkOf, starterTest } from './starter.ts';

@@ -88,8 +88,8 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   'sign-out': {
     sources: [
-      ...within('src/host', 'signing-out.ts', 'stored-copy.ts', 'stored-loss.ts', 'group-identity.ts'),
-      ...within('src/browser', 'sign-out.ts', 'sign-out-listener.ts', 'earlier-releases.ts'),
+      ...within('src/host', 'signing-out.ts', 'stored-copy.ts', 'stored-loss.ts', 'group-identity.ts', 'farewell.ts'),
+      ...within('src/browser', 'sign-out.ts', 'sign-out-listener.ts', 'earlier-releases.ts', 'closed-groups.ts'),
     ],
     tests: within(
       'test',
@@ -100,6 +100,7 @@ export const areas: Readonly<Record<string, Area>> = {
       'host/sign-out-notices',
       'host/deleted-stores',
       'calls/sign-out',
+      'browser/sign-out-stories',
       'calls/forget-user',
     ),
   },

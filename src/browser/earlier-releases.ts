@@ -1,7 +1,7 @@
 /** Finds the tabs whose release would go on using a key that a sign-out takes away. Their locks show them. */
 import { pause } from '../clock.ts';
 import { systemClock } from '../system-clock.ts';
-import { signOutName } from './sign-out-listener.ts';
+import { signOutName } from './recent-sign-outs.ts';
 
 const pollMs = 100;
 

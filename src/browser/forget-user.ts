@@ -10,11 +10,10 @@
  */
 import { pause } from '../clock.ts';
 import { type Outcome, RaftError } from '../errors.ts';
-import { throwIfAborted } from '../group/calls.ts';
 import { deleteInPage } from '../host/delete-stored.ts';
 import { type StoreLock, unsharedLock } from '../host/platform.ts';
 import type { SignOutTarget } from '../host/signing-out.ts';
-import { isGroupId } from '../ids.ts';
+import { type GroupId, isGroupId } from '../ids.ts';
 import { keysLock, sharedDatabase, tabDatabaseLock } from '../storage/indexeddb/database-names.ts';
 import { deleteUnusedDatabase } from '../storage/indexeddb/delete-database.ts';
 import { systemClock } from '../system-clock.ts';
@@ -37,14 +36,12 @@ import {
 import { requestLock } from './web-locks.ts';
 import { originStorage } from './web-storage.ts';
 
-type ForgetInit = Pick<SignOutInit, 'discard' | 'customDatabases' | 'signal'>;
-
-const everything: SignOutTarget = { isEverything: true, group: null, rooms: [], serverKey: null };
+type ForgetInit = Pick<SignOutInit, 'discard' | 'customDatabases' | 'iceServers' | 'signal'>;
 
 /** Makes concurrent calls take turns. */
 const turnLock = 'flotilla.forget-user';
 /** Longer than all the waits of one call. */
-const turnMs = 30_000;
+const turnMs = 45_000;
 const pollMs = 100;
 /** A host of an earlier release takes its lock a few milliseconds after it has read its key. */
 const lateHostMs = 250;
@@ -59,14 +56,14 @@ async function refuseEarlierReleases(locks: LockManager | null, outcome: Outcome
 }
 
 /** Stops the tabs until `granted` settles. The request is repeated, because a host that is opening cannot hear it. */
-async function stopUntil(signOut: SignOut, granted: Promise<unknown>): Promise<Answers> {
+async function stopUntil(signOut: SignOut, listed: readonly GroupId[], granted: Promise<unknown>): Promise<Answers> {
   const settled = granted.then(
     () => true,
     () => true,
   );
-  let answers = await signOut.stop();
+  let answers = await signOut.stop(listed);
   while (!answers.hasSilentTab && !(await Promise.race([settled, pause(systemClock, pollMs).then(() => false)]))) {
-    const next = await signOut.stop();
+    const next = await signOut.stop(listed);
     answers = {
       ...next,
       losses: [...answers.losses, ...next.losses],
@@ -94,21 +91,23 @@ async function deleteKeys(locks: LockManager | null): Promise<void> {
 }
 
 async function signOutAndForget(locks: LockManager | null, init: ForgetInit): Promise<void> {
-  const { discard, customDatabases, signal } = init;
+  const { discard, customDatabases } = init;
+  const startedAt = Date.now();
+  const everything: SignOutTarget = { isEverything: true, startedAt, group: null, rooms: [], serverKey: null };
   // A browser that cannot store keys leaves a database that no host can open.
   const places = { locks, customDatabases, skipsUnusable: true };
   await refuseEarlierReleases(locks, 'not-done');
   const checked = await withPlaces(places, async (before) => {
     const signOut = new SignOut(locks, before, everything, discard);
-    await (discard ? signOut.requireAnswers() : signOut.check(false));
-    throwIfAborted(signal);
-    if (!discard) await signOut.handOver(signal);
+    await signOut.requireRenewal();
+    if (discard) await signOut.requireAnswers();
+    await signOut.prepare(init);
     return { signOut, listed: await signOut.list() };
   });
 
   const granted = lockWithin(locks, keysLock, waitMs);
   try {
-    const answers = await stopUntil(checked.signOut, granted);
+    const answers = await stopUntil(checked.signOut, checked.listed, granted);
     if ((await granted) === null || answers.hasSilentTab) throw tabInUse('unknown');
     await refuseEarlierReleases(locks, 'unknown');
     // A tab may have created a database since the check.

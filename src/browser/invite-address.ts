@@ -1,6 +1,23 @@
-/** Reads the invite in the page's address, and scrolls to the heading that the address also names. */
+/** Reads and replaces the page's address with its invite, and scrolls to the heading that the address also names. */
 import { isPairs, withoutInvite } from '../identity/invite-link.ts';
 import { hasInvite } from '../identity/invite.ts';
+
+interface NavigationApi extends EventTarget {
+  readonly transition: object | null;
+  readonly currentEntry: { getState(): unknown } | null;
+  updateCurrentEntry(options: { readonly state: unknown }): void;
+}
+
+/** Some browsers lack the Navigation API. */
+export const page: { readonly navigation?: NavigationApi } = globalThis;
+
+/** Replaces the address, and preserves what routers have stored in the history entry. */
+export function replaceAddress(url: URL): void {
+  const { navigation } = page;
+  const state = navigation?.currentEntry?.getState();
+  history.replaceState(history.state, '', url);
+  if (state !== undefined) navigation?.updateCurrentEntry({ state });
+}
 
 /** Returns the invite in the page's URL, or a text that contains it; null if there is none. */
 export function currentInvite(): string | null {

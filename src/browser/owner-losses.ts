@@ -38,12 +38,13 @@ async function losesOwner(
  */
 export async function ownerLosses(databases: readonly Database[], target?: SignOutTarget): Promise<Loss[]> {
   const losses: Loss[] = [];
+  const connectedSince = target?.renewsKeys && target.startedAt;
   for (const database of databases) {
     for (const record of await database.groups()) {
       if (target !== undefined && !covers(target, record)) continue;
       const loss = { code: 'ONLY_COPY', group: record.group } as const;
       try {
-        if (await losesOwner(database, record, databases, target?.startedAt)) losses.push({ ...loss, owner: 'lost' });
+        if (await losesOwner(database, record, databases, connectedSince)) losses.push({ ...loss, owner: 'lost' });
       } catch (error) {
         if (error instanceof RaftError && error.code === 'STORAGE_FAILED') throw error;
         losses.push({ ...loss, owner: 'unchecked' });

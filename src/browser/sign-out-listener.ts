@@ -7,34 +7,24 @@ import {
   cancelSignOut,
   type Loss,
   lossesInMemory,
+  renewDeleted,
+  requireRenewal,
   resignVotes,
-  type SignOutTarget,
   stopGroups,
   stopHost,
 } from '../host/signing-out.ts';
 import { StoredCopy } from '../host/stored-copy.ts';
+import { unwitnessedLosses } from '../host/stored-loss.ts';
 import type { Database } from '../storage/database.ts';
 import { MemoryDatabase } from '../storage/memory.ts';
 import { withLock } from '../with-lock.ts';
 import { ownerLosses } from './owner-losses.ts';
-
-/** The name of the channel, the key in `localStorage`, and the prefix of the locks. */
-export const signOutName = 'flotilla.sign-out';
+import { recentSignOuts, signOutName, type SignOutRequest } from './recent-sign-outs.ts';
 
 /** Starts the name of the lock of a listener that understands `isEverything`. */
 export const forgettingListener = 'flotilla.sign-out.v2.';
 /** Starts that of a listener whose host also uses the keys of single groups. 1.0.0-rc.2 accepts this name too. */
 export const currentListener = 'flotilla.sign-out.v2.keys.';
-
-export interface SignOutRequest {
-  /** A `cancel` has no answer. Tabs with a release before 0.6 ignore it. */
-  readonly kind: 'check' | 'stop' | 'cancel';
-  readonly id: string;
-  readonly target: SignOutTarget;
-  readonly discard: boolean;
-  /** Whether a `check` also makes the host give up its votes. Tabs with an earlier release ignore it. */
-  readonly resigns?: boolean;
-}
 
 export interface SignOutAnswer {
   readonly kind: 'answer';
@@ -45,16 +35,6 @@ export interface SignOutAnswer {
   readonly losses: readonly Loss[];
   /** The error of the tab's database, if any. */
   readonly failure?: string;
-}
-
-/** Returns the latest `stop` requests of this origin. */
-export function recentSignOuts(): readonly SignOutRequest[] {
-  try {
-    return [...(JSON.parse(localStorage.getItem(signOutName) ?? '[]') as SignOutRequest[])];
-  } catch {
-    // `localStorage` is blocked or missing.
-    return [];
-  }
 }
 
 /** Returns whether the locks show one host in this origin. A tab without a listener still locks its open groups. */
@@ -111,17 +91,21 @@ export class SignOutListener {
     // A repeated request can follow the one that has closed the host.
     if (this.#host.isClosed) return [];
     const { database } = this.#host.internals().groups.platform;
+    if (this.#custom !== null && kind === 'check') await requireRenewal(target, this.#custom);
     const inMemory = lossesInMemory(this.#host, target);
-    if (resigns === true) inMemory.push(...resignVotes(this.#host, target));
+    if (resigns === true) {
+      inMemory.push(...resignVotes(this.#host, target), ...(await unwitnessedLosses(this.#host, target)));
+    }
     const losesKey = target.isEverything === true && this.#custom === null;
     if (kind === 'stop' && losesKey) stopHost(this.#host, target);
     else if (kind === 'stop') await stopGroups(this.#host, target);
     // The caller reads the other databases itself.
-    else if ((losesKey || target.renewsKeys) && database instanceof MemoryDatabase) {
+    else if ((target.isEverything ?? target.renewsKeys) && (database instanceof MemoryDatabase || this.#custom)) {
       inMemory.push(...(await ownerLosses([database], target)));
     }
     const copies = this.#custom === null ? [] : await StoredCopy.find(this.#custom, target);
     const stored = await Promise.all(copies.map((copy) => (kind === 'stop' ? copy.delete(discard) : copy.loss())));
+    if (kind === 'stop' && this.#custom !== null) await renewDeleted(target, this.#custom);
     // A stop has rejected the commands in memory.
     return [...(kind === 'stop' ? [] : inMemory), ...stored.filter((loss) => loss !== null)];
   }

@@ -29,6 +29,7 @@ export class StoredCopy {
   readonly #database: AnyDatabase;
   /** All groups that the sign-out has found in this database. */
   readonly #found: readonly GroupId[];
+  readonly #target: SignOutTarget;
   readonly group: GroupId;
   readonly room: GroupId | undefined;
   /** Whether the deletion gives the group a new key. */
@@ -36,6 +37,7 @@ export class StoredCopy {
 
   private constructor(database: AnyDatabase, found: readonly GroupId[], target: SignOutTarget, record: KnownRecord) {
     this.#found = found;
+    this.#target = target;
     this.#database = database;
     this.group = record.group;
     this.room = record.room;
@@ -77,7 +79,7 @@ export class StoredCopy {
     try {
       if (await hasKept?.(this.#database, this.group)) return { code: 'UNSENT_COMMANDS', group: this.group };
       const record = await this.#database.group(this.group);
-      return record && (await storedLoss(this.#database, record));
+      return record && (await storedLoss(this.#database, record, this.#target.startedAt));
     } catch (error) {
       if (isCorruption(error)) return { code: 'ONLY_COPY', group: this.group };
       throw error;
@@ -89,7 +91,9 @@ export class StoredCopy {
     const loss = discard ? null : await this.loss(hasKept);
     if (loss !== null) return loss;
     const renewsKeyOf = this.renewsKey ? this.group : undefined;
-    await deleteStored({ database: this.#database, separateCopies: this.#found, renewsKeyOf }, 'signOut', this.group);
+    const leavesTrace = this.#target.isEverything !== true;
+    const owner = { database: this.#database, separateCopies: this.#found, renewsKeyOf, leavesTrace };
+    await deleteStored(owner, 'signOut', this.group);
     return null;
   }
 }

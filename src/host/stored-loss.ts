@@ -1,15 +1,17 @@
 /** Decides from a store alone whether deleting it could lose commands, or a needed vote. Used by `signOut`. */
-import { configurationIn, isVoter, membersOf } from '../core/configuration.ts';
-import type { Entry, NodeId, PersistentState } from '../core/types.ts';
+import { configurationIn, exclusionOf, isVoter, membersOf } from '../core/configuration.ts';
+import type { Configuration, Entry, NodeId, PersistentState } from '../core/types.ts';
 import { serverKeyOf } from '../identity/invite.ts';
 import { mayBeDeleted } from '../identity/sign-out-notice.ts';
+import { wasRemoved } from '../identity/stored-keys.ts';
 import { decodeHeader } from '../machine/log/log-command.ts';
 import { outboxStore, type SharedDatabase } from '../storage/cross-tab-database.ts';
-import { type Database, type GroupRecord, storeOf } from '../storage/database.ts';
+import { type Database, type GroupRecord, type Sighting, storeOf } from '../storage/database.ts';
 import { RecordDatabase } from '../storage/record-storage.ts';
 import type { Placement } from '../storage/storage.ts';
 import { StoredState } from '../storage/stored-state.ts';
-import { canContinue, type Loss } from './signing-out.ts';
+import type { Host } from './host.ts';
+import { canContinue, covers, type Loss, type SignOutTarget } from './signing-out.ts';
 import { mayChangeState } from '../machine/log/entries.ts';
 
 /** Returns whether an entry is the last command that an outbox has sent. */
@@ -25,7 +27,7 @@ function isLastSent(entry: Entry, { session, next }: Placement): boolean {
 }
 
 /** A tab that closes right after an outcome leaves that command in its outbox, so this also looks at the log. */
-async function hasUnsent(database: Database, record: GroupRecord): Promise<boolean> {
+export async function hasUnsent(database: Database, record: GroupRecord): Promise<boolean> {
   const { group } = record;
   if ((await database.waiting(group, storeOf(record))) === 0) return false;
   if (!(database instanceof RecordDatabase)) return true;
@@ -42,13 +44,32 @@ async function hasUnsent(database: Database, record: GroupRecord): Promise<boole
   return false;
 }
 
-/** @param log null if the store is empty, and undefined if the database cannot read it */
-function isOnlyCopy(record: GroupRecord, log: { readonly state: PersistentState } | null | undefined): boolean {
+/** Returns whether a member's store can never run again, so that it confirms nobody's sign-out. */
+export function isFormerMember({ member, keys, isCopy }: GroupRecord, configuration: Configuration): boolean {
+  return wasRemoved(keys) || isCopy === true || exclusionOf(configuration, member) !== null;
+}
+
+/** Returns whether there is present evidence that a browser still has its store. */
+type IsPresent = (id: NodeId, sighting: Sighting) => boolean;
+
+/**
+ * A browser that is merely remembered may have signed out since, relying on this one. A server never signs out.
+ * @param log null if the store is empty, and undefined if the database cannot read it
+ */
+function isOnlyCopy(
+  record: GroupRecord,
+  log: { readonly state: PersistentState } | null | undefined,
+  isPresent: IsPresent,
+): boolean {
   const { member, seen = {}, signOuts = [] } = record;
   const sightings = Object.values(seen);
-  const remaining = Object.entries(seen).flatMap(([id, sighting]) => (mayBeDeleted(signOuts, id) ? [] : sighting));
-  const otherDisks = remaining.filter(({ isSameBrowser, kept }) => !isSameBrowser && kept !== -1);
   if (log === null) return false;
+  const isFormer = log !== undefined && isFormerMember(record, configurationIn(log.state));
+  const remaining = Object.entries(seen).filter(([id]) => !mayBeDeleted(signOuts, id));
+  const otherDisks = remaining
+    .filter(([id, sighting]) => isFormer || sighting.isServer === true || isPresent(id as NodeId, sighting))
+    .map(([, sighting]) => sighting)
+    .filter(({ isSameBrowser, kept }) => !isSameBrowser && kept !== -1);
   if (log === undefined) return otherDisks.length === 0;
   const { hardState, start, entries } = log.state;
   if (hardState.vote !== member) {
@@ -80,14 +101,45 @@ function hasNeededVote(record: GroupRecord, state: PersistentState): boolean {
   });
 }
 
-/** @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT */
-export async function storedLoss(database: Database, record: GroupRecord): Promise<Loss | null> {
+/**
+ * Returns whether neither a server nor one of the peers that have `confirmed` this sign-out has all commands. Such a
+ * peer cannot rely on this store for its own sign-out, so the last copy is never deleted, in any order of calls (V11).
+ */
+export async function lacksWitness(
+  database: Database,
+  record: GroupRecord,
+  confirmed: ReadonlySet<NodeId>,
+): Promise<boolean> {
+  return isOnlyCopy(record, await database.wholeLog?.(storeOf(record)), (id) => confirmed.has(id));
+}
+
+/** Returns the groups that a host runs, and that lack a witness. Nobody counts on a member in memory. */
+export async function unwitnessedLosses(host: Host, target: SignOutTarget): Promise<Loss[]> {
+  const losses: Loss[] = [];
+  for (const { record, replicas, platform } of [...host.internals().groups.byId.values()]) {
+    const { isSecondary, member, signOuts } = replicas.networked;
+    if (!covers(target, record) || isSecondary || member.status().durability === 'memory') continue;
+    const stored = await platform.database.group(record.group);
+    if (stored === null) continue;
+    if (!(await lacksWitness(platform.database, { ...stored, signOuts: signOuts.all }, signOuts.confirmed))) continue;
+    // A group with a server announces a sign-out only now, because that server is usually witness enough.
+    signOuts.start();
+    losses.push({ code: 'ONLY_COPY', group: record.group });
+  }
+  return losses;
+}
+
+/**
+ * @param since the start of the sign-out. A browser counts as a copy only if it has been connected since.
+ * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT
+ */
+export async function storedLoss(database: Database, record: GroupRecord, since = 0): Promise<Loss | null> {
   const { group, origin, retainedLogs = [] } = record;
   if (await hasUnsent(database, record)) return { code: 'UNSENT_COMMANDS', group };
   if (record.replaced?.cause === 'unconfirmed') return null;
   // A retained log may have commands that a recovery has dropped.
   const isRetained = origin !== undefined || retainedLogs.length > 0;
   const log = await database.wholeLog?.(storeOf(record));
-  if (isRetained || isOnlyCopy(record, log)) return { code: 'ONLY_COPY', group };
+  if (isRetained || isOnlyCopy(record, log, (_, { at }) => at >= since)) return { code: 'ONLY_COPY', group };
   return log && hasNeededVote(record, log.state) ? { code: 'ONLY_COPY', group, vote: 'needed' } : null;
 }

@@ -2,7 +2,7 @@
 import { openPage } from './page.ts';
 import { openDB } from 'idb';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { recentSignOuts, signOutName, type SignOutRequest } from '../../src/browser/sign-out-listener.ts';
+import { recentSignOuts, signOutName, type SignOutRequest } from '../../src/browser/recent-sign-outs.ts';
 import { pageCode } from '../../src/features/page-features.ts';
 import { StoredCopy } from '../../src/host/stored-copy.ts';
 import { createGroup, defineMachine, inspectStorage, signOut, type TabOptions } from '../../src/index.ts';
@@ -150,7 +150,9 @@ test('deletes pending invites, held links, and the drafts of a group that is not
 
 test('leaves a request for cached pages that names no group, which makes an earlier release stop them all', async () => {
   await forget();
-  expect(recentSignOuts().map(({ target }) => target)).toEqual([{ isEverything: true, rooms: [], serverKey: null }]);
+  expect(recentSignOuts().map(({ target }) => target)).toEqual([
+    { isEverything: true, startedAt: expect.any(Number) as number, rooms: [], serverKey: null },
+  ]);
 });
 
 test('a group that is opened during the call waits, and belongs to the new user', async () => {
@@ -279,13 +281,14 @@ test('deletes nothing if the only owner loses her link between the check and the
   expect(await storedIds()).toEqual([group.id]);
 });
 
-test('the only owner in a custom database needs no link', async () => {
+test('the only owner in a custom database needs a link too', async () => {
   const database = await openDatabase({ name: 'custom', store: createMemoryStore() });
   onTestFinished(() => database.close());
   (await create({ database })).close();
   vi.spyOn(StoredCopy.prototype, 'loss').mockResolvedValue(null);
-  await signOut({ forgetUser: true, database });
-  expect(await database.groups()).toEqual([]);
+  shorten();
+  await expect(signOut({ forgetUser: true, database })).rejects.toMatchObject({ code: 'ONLY_COPY' });
+  expect(await database.groups()).toHaveLength(1);
 });
 
 test('does not start while a frozen tab is in the same call', async () => {

@@ -18,8 +18,10 @@ import {
   signOut,
   type TabOptions,
 } from '../../src/index.ts';
+import { borrowDatabase } from '../../src/storage/borrowed-database.ts';
 import { sharedDatabase } from '../../src/storage/indexeddb/database-names.ts';
 import { IndexedDbDatabase } from '../../src/storage/indexeddb/indexeddb.ts';
+import { createMemoryStore, openDatabase } from '../../src/storage/key-value/index.ts';
 import { list } from '../host/tabs.ts';
 import { resetIndexedDb } from '../storage/reset-indexeddb.ts';
 
@@ -90,6 +92,37 @@ test.each([{ member: 'browser' }, { member: 'tab' }, { storage: 'memory' }] as c
     expect(keys).not.toContain(await keyAt(invite, options));
   },
 );
+
+test.each(['id', 'forgetUser'])(
+  'a sign-out with %s renews the keys of a custom database, also in deleted groups',
+  async (how) => {
+    const database = await openDatabase({ name: 'custom', store: createMemoryStore() });
+    onTestFinished(() => database.close());
+    const stored = await create({ database });
+    const deleted = await create({ database });
+    await signOut({ id: deleted.id, keepUser: true, discard: true });
+    stored.group.close();
+    for (const { id } of [stored, deleted]) {
+      await signOut({ ...(how === 'id' ? { id } : { forgetUser: true }), database, discard: true });
+    }
+    const keys = [await keyAt(stored.invite, { database }), await keyAt(deleted.invite, { database })];
+    expect(new Set([database.host, ...keys]).size).toBe(3);
+    expect(await keyAt(stored.invite, { database })).toBe(keys[0]);
+  },
+);
+
+test('a custom database that cannot renew keys needs `keepUser`', async () => {
+  const opened = await openDatabase({ name: 'custom', store: createMemoryStore() });
+  onTestFinished(() => opened.close());
+  const { groupIdentities: _, ...database } = borrowDatabase(opened);
+  const { id, group } = await create({ database });
+  for (const target of [{ id }, { forgetUser: true }]) {
+    await expect(signOut({ ...target, discard: true })).rejects.toMatchObject({ code: 'NOT_SUPPORTED' });
+  }
+  expect(group.status().stopped).toBeNull();
+  await signOut({ id, keepUser: true, discard: true });
+  expect(await database.groups()).toEqual([]);
+});
 
 test('`keepUser` deletes the copy, and keeps the key', async () => {
   const { id, invite, key } = await create();

@@ -2,13 +2,8 @@
 import { openPage } from './page.ts';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { customDatabaseLock } from '../../src/storage/indexeddb/database-names.ts';
-import {
-  currentListener,
-  type SignOutAnswer,
-  SignOutListener,
-  signOutName,
-  type SignOutRequest,
-} from '../../src/browser/sign-out-listener.ts';
+import { signOutName, type SignOutRequest } from '../../src/browser/recent-sign-outs.ts';
+import { currentListener, type SignOutAnswer, SignOutListener } from '../../src/browser/sign-out-listener.ts';
 import { pagePlaces } from '../../src/browser/page-places.ts';
 import { SignOut, signOutOfTabs } from '../../src/browser/sign-out.ts';
 import { nameOf } from '../../src/browser/web-locks.ts';
@@ -168,7 +163,7 @@ test('without Web Locks, waits for answers until its deadline', async () => {
     channel.postMessage({ kind: 'answer', id: data.id, from: 'slow', losses });
   };
   const target = { group: otherGroup, rooms: [], serverKey: null };
-  expect(await new SignOut(null, [], target, false).stop()).toMatchObject({ losses });
+  expect(await new SignOut(null, [], target, false).stop([])).toMatchObject({ losses });
 });
 
 test('reaches a page that has returned from the back-forward cache', async () => {

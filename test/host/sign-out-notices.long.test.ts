@@ -320,11 +320,12 @@ test('V11 a peer retries a failed write, and confirms the sign-out only once it 
   expect(replicaOf(team, 0).signOuts.isRetrying).toBe(false);
 });
 
-test('V11 a sign-out ends although its peer cannot store it, and that peer keeps the last copy', async () => {
+test('V11 a sign-out that its peer cannot store needs `discard`, and that peer keeps the last copy', async () => {
   const team = await Team.meet(2, false);
   await team.losses(0);
   const update = failWrites(team);
-  expect(await team.signOut(1)).toEqual(['done']);
+  expect(await team.signOut(1)).toEqual(['data']);
+  await team.discard(1);
   expect(await team.signOut(0)).toEqual(['data']);
   update.mockRestore();
   await team.pass(15_000);

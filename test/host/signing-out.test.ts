@@ -1,6 +1,7 @@
 /** A host's part in a sign-out, in virtual time. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { isOnlyHost, SignOutListener, signOutName } from '../../src/browser/sign-out-listener.ts';
+import { signOutName } from '../../src/browser/recent-sign-outs.ts';
+import { isOnlyHost, SignOutListener } from '../../src/browser/sign-out-listener.ts';
 import { resolveRoom } from '../../src/features/rooms/resolve-room.ts';
 import { covers, lossesInMemory, resignVotes, stopGroups, stopHost } from '../../src/host/signing-out.ts';
 import { fullAccess } from '../../src/identity/derived-keys.ts';

@@ -11,6 +11,7 @@ import {
   stopGroups,
 } from '../../src/host/signing-out.ts';
 import { StoredCopy } from '../../src/host/stored-copy.ts';
+import { unwitnessedLosses } from '../../src/host/stored-loss.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import type { Group } from '../../src/group/group.ts';
@@ -89,6 +90,7 @@ export class Team extends Tabs {
   async losses(number: number, resigns = false): Promise<Loss[]> {
     const { host } = this.page(number);
     const inMemory = [...lossesInMemory(host, this.target), ...(resigns ? resignVotes(host, this.target) : [])];
+    if (resigns) inMemory.push(...(await unwitnessedLosses(host, this.target)));
     const [copy] = await StoredCopy.find(this.databases[number] ?? expect.unreachable(), this.target);
     const stored = await copy?.loss();
     return stored ? [...inMemory, stored] : inMemory;

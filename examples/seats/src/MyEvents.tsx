@@ -2,7 +2,7 @@
 import { type ListedGroup, listGroups, RaftError, signOut, type SignOutOptions } from 'flotilla';
 import { type SyntheticEvent, useEffect, useState } from 'react';
 import { Link, useNavigate } from 'react-router';
-import { createEvent, pathOf } from './group.ts';
+import { createEvent, options, pathOf } from './group.ts';
 import { PasteLink } from './PasteLink.tsx';
 import { machine, maxTitleLength } from './rules.ts';
 import { announceSignOut, useSignOuts } from './sign-outs.ts';
@@ -41,12 +41,14 @@ function Page({ isSignedOut }: { isSignedOut: boolean }) {
   /** Asks once more if something would be lost. */
   async function leave(what: SignOutOptions, question: string, anyway: string) {
     if (!confirm(question)) return;
+    // The events are closed here, so the call connects to their members itself, and tells them.
+    const call = { ...what, iceServers: options.iceServers };
     try {
-      await signOut(what);
+      await signOut(call);
     } catch (error) {
       if (!(error instanceof RaftError && ['ONLY_COPY', 'UNSENT_COMMANDS'].includes(error.code))) throw error;
       if (!confirm(`${error.userMessage} ${anyway}`)) return;
-      await signOut({ ...what, discard: true });
+      await signOut({ ...call, discard: true });
     } finally {
       load().catch(console.warn);
     }

@@ -22,6 +22,7 @@ export const peopleMutants: readonly ServerMutant[] = [
     focus: 'people',
     edits: [
       { file: 'src/host/sign-out-notices.ts', right: '!supersedes(notice, this.#others.get(member))', wrong: 'true' },
+      { file: 'src/host/stored-loss.ts', right: 'isPresent(id as NodeId, sighting)', wrong: 'true' },
     ],
   },
 ];

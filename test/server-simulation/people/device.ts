@@ -6,6 +6,7 @@ import type { HostKeys } from '../../../src/identity/host-keys.ts';
 import type { GroupId, HostId } from '../../../src/ids.ts';
 import type { SharedDatabase } from '../../../src/storage/cross-tab-database.ts';
 import type { GroupChange, GroupRecord } from '../../../src/storage/database.ts';
+import { customDatabaseLock } from '../../../src/storage/indexeddb/database-names.ts';
 import type { MemoryDatabase, MemoryStores } from '../../../src/storage/memory.ts';
 import { RecordDatabase } from '../../../src/storage/record-storage.ts';
 import type { RecordTables } from '../../../src/storage/record-tables.ts';
@@ -32,6 +33,9 @@ export class Device extends Browser {
   protected override createHost({ shared, ...deps }: HostDeps, locks: LockManager): Host {
     exposePageGlobals(locks);
     const database = this.isInMemory ? this.openDatabase() : this.openDisk();
+    // As in a page with a custom database, which is how `signOut` gets this disk.
+    const closed = Promise.withResolvers<void>();
+    void locks.request(customDatabaseLock(database.host), () => closed.promise).catch(() => undefined);
     const stopServing = serveCommitRequests(database);
     const host = new Host({
       ...deps,
@@ -42,6 +46,7 @@ export class Device extends Browser {
       release: () => {
         stopServing();
         signOuts.close();
+        closed.resolve();
       },
     });
     const signOuts: SignOutListener = new SignOutListener(host, locks, null);

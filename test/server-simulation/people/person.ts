@@ -224,7 +224,7 @@ export class Person {
     const refusal = await tab.run(async () => {
       if (tab.host === null) await tab.openHost();
       const customDatabases = device.isInMemory ? [] : [device.openDisk()];
-      const init = { group, serverKey: null, discard, customDatabases, signal: undefined };
+      const init = { group, serverKey: null, discard, keepUser: true, customDatabases, signal: undefined };
       return signOutOfTabs(init).then(() => null, asRaftError);
     });
     this.#tell(refusal === null ? 'has signed out' : `is refused with ${refusal.code}: ${refusal.message}`);

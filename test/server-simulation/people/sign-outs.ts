@@ -2,8 +2,8 @@
  * Signs people out, and checks that no call without `discard` deletes the last copy of an acknowledged command, as far
  * as that browser can know. The check reads the disks, and not the library's count of copies.
  *
- * A browser knows of each sign-out that it has witnessed. Any other deleted store, such as that of a closed private
- * window, still counts as a copy of the commands that it had. A page in memory is never a copy.
+ * No sign-out without `discard` excuses a loss, and nor does one that the browser has witnessed. Any other deleted
+ * store, such as that of a closed private window, still counts as a copy of what it had. A page in memory never does.
  */
 import type { GroupId } from '../../../src/ids.ts';
 import type { MemoryStores } from '../../../src/storage/memory.ts';
@@ -24,7 +24,7 @@ export interface SignOutContext {
 
 export class SignOuts {
   readonly #party: SignOutContext;
-  /** For each person who signs out or has done so, those who were connected when the call started. */
+  /** For each person who signs out or has done so, those who must not rely on her store. */
   readonly #witnesses = new Map<Person, readonly Person[]>();
 
   constructor(party: SignOutContext) {
@@ -35,7 +35,7 @@ export class SignOuts {
     const { scheduler, report, people, groupId, roundTripMs } = this.#party;
     const { device } = person;
     const linked = people.filter((other) => person.isLinkedTo(other));
-    this.#witnesses.set(person, linked);
+    this.#witnesses.set(person, discard ? linked : people);
     const before = copyOf(device.stores);
     const refusal = await person.signOut(groupId, discard);
     if (refusal !== null) {

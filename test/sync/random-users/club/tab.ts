@@ -181,6 +181,7 @@ export class Tab implements PageView {
         state: null,
         replaceState: (_state: unknown, _title: string, url = location.href) => (location.href = url),
       },
+      performance: { now: () => process.now(), getEntriesByType: () => [{ type: 'navigate' }] },
       confirm: () => true,
       RTCPeerConnection: class {
         readonly close = (): void => undefined;

@@ -15,7 +15,7 @@ import type { FaultKind } from './faults.ts';
 import { SavedLinks } from './saved-links.ts';
 import { type Pages, type Settings, Tab, type Visit } from './tab.ts';
 
-function hostingServer(network: Network): SimServer {
+export function hostingServer(network: Network): SimServer {
   const backups = { backupEveryMs: 60_000, backupsKept: 2 };
   const plan = { ...backups, closeAfterMs: 10_000, forgetAfterMs: null, keepsVote: true, maxGroupBytes: noSizeLimit };
   return new SimServer(network, plan, new Report(() => network.scheduler.now));
