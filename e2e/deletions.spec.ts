@@ -94,7 +94,7 @@ test('an erasure after a rollback leaves no earlier text in the browser', async 
   await expect(page.locator('body')).toContainText('erased');
 });
 
-test("a change of account leaves only the group's shared text in the browser", async ({
+test("a change of account asks first, and then leaves only the group's shared text in the browser", async ({
   page,
   context,
   harness,
@@ -106,7 +106,11 @@ test("a change of account leaves only the group's shared text in the browser", a
   await page.close();
   const next = await context.newPage();
   await next.goto(`${harness}deletions.html`);
-  await signInAs(next, server, 'bo');
+  await expect(signInAs(next, server, 'bo')).rejects.toThrow('previous user');
+  expect(await storedTexts(next)).toEqual(allTexts);
+  await next.getByRole('button', { name: 'Delete their changes' }).click();
+  await expect(next.locator('body')).not.toContainText(' text>');
+  await next.getByRole('button', { name: 'Delete them and continue' }).click();
   await expect.poll(() => storedTexts(next)).toEqual([texts.shared]);
   expect(await next.evaluate(() => sync.draft('text').getSnapshot())).toBeUndefined();
   await expect(next.locator('body')).toContainText('All changes are saved');

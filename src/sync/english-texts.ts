@@ -162,6 +162,12 @@ function englishTexts(noun: string): AllTexts {
       `The new ${noun} has the content of the earlier copy, and a new link to share. This ${noun} stays as it is.`,
       'Open',
     ],
+    discardPrevious: [
+      'Delete their changes',
+      `The person who used this ${noun} here before you has changes that are saved nowhere else. If you delete them, nobody can get them back.`,
+      'To keep them, let that person sign in here first, or use another browser.',
+      'Delete them and continue',
+    ],
     askOwner: `if this lasts, ask an owner of this ${noun} for help`,
     size: (percent) =>
       `This ${noun} is ${percent > 100 ? 'full' : `${percent}% full`}. Delete something, or start a new ${noun}. The server does not save a full ${noun}.`,

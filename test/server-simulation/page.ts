@@ -12,6 +12,7 @@ import type { Browser } from './browser.ts';
 import type { EarlyCommitMix } from './early-commit-mix.ts';
 import { type Acknowledgement, isAcknowledged, type Write } from './model/ledger.ts';
 import { type Link, type ModelRole, ranks } from './model/rights.ts';
+import { discardingPreviousWork } from './previous-work.ts';
 import type { Report } from './report.ts';
 import type { SimServer } from './server.ts';
 import type { Site, Visitor } from './site.ts';
@@ -144,10 +145,12 @@ export class Page {
     };
     const token = (): string => this.browser.user ?? '';
     if (link?.text === null && this.site.accounts !== null) {
-      return enterRoom(
-        { ...options, name: plan.name, token },
-        (action) => action(host),
-        () => Promise.resolve(openByAccount),
+      return discardingPreviousWork(host, () =>
+        enterRoom(
+          { ...options, name: plan.name, token },
+          (action) => action(host),
+          () => Promise.resolve(openByAccount),
+        ),
       );
     }
     if (link?.text === null) return enterRoom({ ...options, name: plan.name }, (action) => action(host));

@@ -57,6 +57,8 @@ test.each<[string, Race]>([
   ['a frozen tab of the previous user cannot leave a command for the next user to send', 'frozenTab'],
   ["openGroup refuses the previous user's store after the browser has moved", 'interruptedSignIn'],
   ['openGroup returns a halted group, whose user it cannot check', 'haltedPage'],
+  ["the next user is refused until the previous user's change is sent, as hers", 'unsentChange'],
+  ['a draft refuses the next user too', 'unsentDraft'],
 ])('%s', async (_title, race) => {
   const { faults, story } = await runner.run({ seed: 1, race });
   expect(faults, story.join('\n')).toEqual([]);

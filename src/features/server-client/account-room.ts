@@ -14,12 +14,15 @@ import { type Host, openRequest, typed } from '../../host/host.ts';
 import type { AccountRoomOptions, SearchHooks } from '../../host/named-room.ts';
 import { isOtherUserError, isStoreChanged, otherUserError } from '../../host/other-user.ts';
 import { waitForState } from '../../host/public-api.ts';
+import { hasUnsent } from '../../host/stored-loss.ts';
+import { unsavedWorkError } from '../../host/unsaved-work.ts';
 import { derive } from '../../identity/crypto.ts';
 import { hostSigner } from '../../identity/host-keys.ts';
 import { type DecodedInvite, serverKeyOf } from '../../identity/invite.ts';
 import { type GroupId, groupIdBytes, type PersonId } from '../../ids.ts';
 import { Backoff } from '../../retry.ts';
 import type { GroupChange, GroupRecord } from '../../storage/database.ts';
+import { hasKeptChanges } from '../../storage/kept-table-of.ts';
 import { signInCalls, storedTimeoutMs } from './account-binding.ts';
 import { type JoinOutcome, type JoinTarget, requestJoin } from './join-client.ts';
 import type { JoinAnswer } from './join-messages.ts';
@@ -386,18 +389,29 @@ class AccountRoom {
     }
   }
 
-  /** Stops and deletes a group of the previous user. Returns false if another tab has it open, or has deleted it. */
+  /**
+   * Stops and deletes a group of the previous user. Returns false if another tab has it open, or has deleted it.
+   * @throws RaftError UNSENT_COMMANDS
+   */
   async #tryToDelete(group: GroupId): Promise<boolean> {
     const { groups, opener } = this.#init.host.internals();
     for (const { record, replicas } of [...groups.byId.values()]) {
       if (record.group === group || record.origin?.group === group) replicas.networked.stop(otherUserError());
     }
     try {
-      await opener.forget(group, 'accountChange');
+      await opener.forget(group, 'accountChange', (record) => this.#refuseIfUnsaved(record));
       return true;
     } catch (error) {
       if (error instanceof RaftError && ['INVALID_ARGUMENT', 'NO_SUCH_GROUP'].includes(error.code)) return false;
       throw error;
+    }
+  }
+
+  async #refuseIfUnsaved(record: GroupRecord): Promise<void> {
+    const { database, storedDrafts } = this.#init.host.internals().groups.platform;
+    const hasDrafts = (storedDrafts?.list(record.group).length ?? 0) > 0;
+    if (hasDrafts || (await hasKeptChanges(database, record.group)) || (await hasUnsent(database, record))) {
+      throw unsavedWorkError(record);
     }
   }
 

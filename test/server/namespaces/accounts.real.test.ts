@@ -70,10 +70,16 @@ test("P25 opens offline, and never sends the previous user's outbox as the next 
   await expect.poll(() => database.waiting(offline.id, offline.id), polling).toBe(1);
   offline.close();
   const server = await first.restart();
+  const refused = signIn(server, 'editor:ben', { database, outbox: true });
+  await expect(refused).rejects.toMatchObject({ code: 'UNSENT_COMMANDS', cause: [offline.id] });
+  const ann = await signIn(server, 'editor:ann', { database, outbox: true });
+  await expect.poll(() => database.waiting(ann.id, ann.id), polling).toBe(0);
+  ann.close();
   const ben = await signIn(server, 'editor:ben', { database, outbox: true });
   await ben.propose('next');
   expect(ben.state).toEqual([
     { by: 'ann', text: 'sent' },
+    { by: 'ann', text: 'pending' },
     { by: 'ben', text: 'next' },
   ]);
 });

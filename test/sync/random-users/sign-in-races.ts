@@ -14,7 +14,9 @@ export type Race =
   | 'simultaneousAnswers'
   | 'frozenTab'
   | 'interruptedSignIn'
-  | 'haltedPage';
+  | 'haltedPage'
+  | 'unsentChange'
+  | 'unsentDraft';
 
 const nextUser = 'user-3-';
 
@@ -147,6 +149,37 @@ class SignInRaces implements Record<Race, () => Promise<void>> {
       return group.status().member.halted?.code;
     });
     assert.equal(halt, 'MACHINE_EXHAUSTED');
+  }
+
+  async unsentChange(): Promise<void> {
+    const { computer } = this.#profile;
+    const tab = await this.#open();
+    computer.offlineUntil = Infinity;
+    await this.#actions.submit(tab);
+    await this.#until(() => tab.list?.group.pending[0]?.isPersisted === true);
+    await tab.close();
+    await this.#world.scheduler.sleep(30_000);
+    computer.offlineUntil = 0;
+    const again = await this.#returnAfterRefusal();
+    await this.#until(() => again.list?.group.state.items.some(({ by }) => by === tab.user) === true);
+  }
+
+  async unsentDraft(): Promise<void> {
+    const tab = await this.#open();
+    await this.#actions.type(tab);
+    await tab.close();
+    await this.#returnAfterRefusal();
+    assert.equal(this.#auditor.present(await this.#profile.rows()).size, 1, 'the draft is gone');
+  }
+
+  /** Lets the next user be refused, and then opens the list for the previous one. */
+  async #returnAfterRefusal(): Promise<Tab> {
+    const options = { server: this.#world.site.address, token: () => nextUser };
+    const refusal = await this.#world
+      .newTab(this.#profile)
+      .run(({ openRoom, list }) => openRoom({ ...options, machine: list }).then(() => 'opened', String));
+    assert.match(refusal, /the previous user of this browser has unsent/);
+    return this.#open();
   }
 
   #changeUser(): void {

@@ -1,4 +1,5 @@
 /** One page of the application. It reports to the ledger what it stores and shows. */
+import type { RaftError } from '../../../src/errors.ts';
 import type { SyncNotice, SyncOptions, SyncStatus, SyncTracker } from '../../../src/sync/types.ts';
 import { type Scheduler, SimProcess } from '../../../toolkit/world/scheduler.ts';
 import type { BrowserProfile, StoredItems } from './browser-profile.ts';
@@ -101,13 +102,30 @@ export class Tab {
     const { ledger, site, settings } = this.#world;
     const options = { ...settings.opening, server: site.address, token };
     this.isOpening = true;
-    void this.run(async ({ list, openRoom, trackSync }) => {
-      const group = await openRoom({ ...options, machine: list, history: this.hasHistory }).catch((error: unknown) =>
+    void this.run(async ({ explainFailure, list, openRoom, trackSync }) => {
+      const attempt = (): Promise<ListGroup> =>
+        openRoom({ ...options, machine: list, history: this.hasHistory }).catch(async (error: unknown) => {
+          if ((error as RaftError).code !== 'UNSENT_COMMANDS') throw error;
+          await this.#discardPreviousWork(explainFailure(error, { reopen: () => undefined }).getSnapshot());
+          return attempt();
+        });
+      const group = await attempt().catch((error: unknown) =>
         ledger.tell(`${this.name} cannot open the list: ${String(error)}`),
       );
       this.isOpening = false;
       if (group && this.isAlive) this.#watch({ group, sync: trackSync(group, this.#syncOptions()) });
     });
+  }
+
+  /** Presses the button of a user who finds the previous user's unsaved work. */
+  async #discardPreviousWork({ notices }: SyncStatus): Promise<void> {
+    const { ledger } = this.#world;
+    const shown = notices.map(wordsOf).join(' | ');
+    if (ledger.texts.some((text) => shown.includes(text))) ledger.fail('shown to another user', shown);
+    ledger.tell(`${this.name} discards the previous user's work`);
+    const discard = notices[0]?.actions.find(({ tone }) => tone === 'danger');
+    if (discard === undefined) ledger.fail('error', `${this.name} has no way out: ${shown}`);
+    await discard?.run();
   }
 
   close(): Promise<void> {
