@@ -124,3 +124,27 @@ for (const release of ['library', 'released-fbf8df9a']) {
     );
   }
 }
+
+withLibrary(
+  'a cached page whose group is closed loses its invite to a sign-out @long',
+  async ({ playwright, harness }) => {
+    await using browser = await playwright.chromium.launch({
+      ...launchOptions,
+      ignoreDefaultArgs: ['--disable-back-forward-cache'],
+    });
+    const context = await browser.newContext();
+    const cached = await context.newPage();
+    await cached.goto(`${harness}library.html?{}`);
+    const id = await cached.evaluate<string>(
+      'flotilla.openFromUrl(options).then((group) => (group.close(), group.id))',
+    );
+    expect(await cached.evaluate('location.hash')).toContain('flotilla=');
+    await expect.poll(() => cached.evaluate(async () => (await navigator.locks.query()).held)).toEqual([]);
+    const comeBack = await leave(cached);
+    const other = await context.newPage();
+    await other.goto(`${harness}library.html?{}`);
+    await other.evaluate(`flotilla.signOut({ id: '${id}', discard: true })`);
+    expect(await comeBack()).toBe('BackForwardCacheRestore');
+    await expect.poll(() => cached.evaluate('location.hash')).toBe('');
+  },
+);
