@@ -57,6 +57,15 @@ function startsDownload({ hardState, start }: PersistentState, machine: OpeningG
   return hardState.commit === 0 && start.configuration.voters.length === 0 && !isLogOnly(machine.version);
 }
 
+/**
+ * Returns whether this host is known to have created the group. The records of releases before 1.0.0-rc.4 do not say.
+ * There, only the creator's log starts with a voter, until a recovery or a compaction replaces its start.
+ */
+function hasCreated({ isCreator, generation = [], member }: GroupRecord, { start }: PersistentState): boolean {
+  const isFirstStart = start.index === 0 && generation.length === 0;
+  return isCreator === true || (isFirstStart && start.configuration.voters.includes(member));
+}
+
 function withIncarnation(platform: Platform, before: Openings, reached: Index): Openings {
   const [random = 0] = randomOf(platform)(1);
   return cloneRules.withOpening(before, reached, platform.clock.wallTime(), random);
@@ -113,14 +122,17 @@ export async function loadMember(
     const openings = isPersisted ? before : withIncarnation(platform, before, reached);
     const isRelaxed = (shared ?? storage).durability === 'relaxed';
     const isIncomplete = startsDownload(persistent, machine) || current.isIncomplete === true;
+    // A server stores the first member of its backend's group, and the catalog says whose that is.
+    const isCreator = !isLogOnly(machine.version) && hasCreated(current, persistent);
     const change = {
+      ...(isCreator && current.isCreator !== true && { isCreator }),
       ...(!isPersisted && { openings }),
       ...(isRelaxed !== (record.isRelaxed ?? false) && { isRelaxed }),
       ...(isIncomplete && current.isIncomplete !== true && { isIncomplete }),
     };
     if (isOurs() && Object.keys(change).length > 0) await database.updateGroup(record.group, change);
     const { replayedThrough } = current;
-    const loaded = { ...record, isIncomplete, ...(replayedThrough !== undefined && { replayedThrough }) };
+    const loaded = { ...record, isIncomplete, isCreator, ...(replayedThrough !== undefined && { replayedThrough }) };
     const replica = { record: loaded, isSecondary: false, storage, persistent, openings };
     return (machine as OpensStore).openStore?.(replica) ?? replica;
   }
@@ -149,7 +161,7 @@ export async function newSecondaryReplica(
   };
   const storage = await secondaryTabStorage(committed, () => durability);
   const persistent = (await loadFrom(storage)) ?? emptyState([]);
-  const own = { ...stored, member: newReplicaId(platform) };
+  const own = { ...stored, member: newReplicaId(platform), isCreator: hasCreated(stored, persistent) };
   const { isCopy, staleLog, member } = stored;
   // This tab replays the same log as the primary tab, so it must reach the same state (C36).
   if (committed && storage.digestSlot && isCopy !== true)

@@ -152,6 +152,8 @@ export interface GroupRecord {
   readonly isIncomplete?: boolean;
   /** The last command from before its arrival that the member has run as a newcomer (K28). @internal */
   readonly replayedThrough?: number;
+  /** Whether this host has created the group, and so becomes its owner if it gains roles (P58). @internal */
+  readonly isCreator?: boolean;
   /** Whether the store's latest owner writes with `relaxed` durability. */
   readonly isRelaxed?: boolean;
   /** When this host last saw each of the other members. */

@@ -56,6 +56,7 @@ export async function restoreStore(
       group: newGroupId(random),
       access: newAccess(random),
       generation: [],
+      isCreator: true,
     }),
     member,
   };

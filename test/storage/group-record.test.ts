@@ -101,6 +101,7 @@ const full: Required<Omit<GroupRecord, 'keepsFailures'>> = {
   decided: ['own', 'others'],
   isIncomplete: true,
   replayedThrough: 35,
+  isCreator: true,
   origin: { group: otherGroup, serverKey: 'K'.repeat(43) },
   timeOffset: -90_000_000_000,
   idleTime: { index: 23, lastTime: 1_800_000_000_000, elapsedMs: 45_000 },

@@ -42,7 +42,7 @@ export class ReplicaDatabase extends MemoryDatabase {
 
   /** Stores the group with an empty log or that of a rolled-back store, and returns its record. */
   async initialize(found: FoundGroup): Promise<GroupRecord> {
-    const record = { ...found.record, signaling: signalingOf(unknownAddress) };
+    const record = { ...found.record, signaling: signalingOf(unknownAddress), isCreator: found.isOwned };
     const state = found.stored?.state ?? emptyState(found.firstVoters);
     const snapshot = new Uint8Array(Buffer.concat(found.stored?.snapshot ?? []));
     await storeNewMember(this, record, state, (at, length) => Promise.resolve(snapshot.slice(at, at + length)));

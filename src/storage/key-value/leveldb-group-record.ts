@@ -75,6 +75,7 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   fields.push(record.sides?.length ? record.sides.map(knownSideFields) : null);
   fields.push(record.yielding === undefined ? null : pendingYieldFields(record.yielding));
   fields.push(record.replayedThrough ?? null);
+  fields.push(record.isCreator === true ? true : null);
   while (fields.at(-1) === null) fields.pop();
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
@@ -153,6 +154,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
   const sides = isAbsent() ? undefined : fields.list((list) => list.record(readKnownSide));
   const yielding = isAbsent() ? undefined : fields.record(readPendingYield);
   const replayedThrough = isAbsent() ? undefined : fields.integer();
+  const isCreator = !isAbsent() && fields.boolean();
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const kept = keptIndexes[place];
@@ -205,6 +207,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(sides && { sides }),
     ...(yielding && { yielding }),
     ...(replayedThrough !== undefined && { replayedThrough }),
+    ...(isCreator && { isCreator }),
   };
 }
 
