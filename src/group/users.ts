@@ -137,6 +137,7 @@ export interface Users {
   /**
    * Creates a single-use link that adds another device to the current user. It expires after ten minutes, or when the
    * user creates another device link. An account signs in on the other device instead, and gets NOT_ALLOWED.
+   * So does every user of a group that has gained roles, until an owner has revoked its original links.
    */
   linkDevice(options?: CallOptions): Promise<string>;
   /**

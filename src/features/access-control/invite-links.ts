@@ -111,13 +111,19 @@ export class InviteLinks {
   }
 
   /**
-   * Returns whether a link with these terms would grant more than they say. Every link but a reader's contains the full
-   * secret, and so the old full link.
+   * Returns whether a link with these terms would grant more than they say. Every link contains the old read-only link.
+   * Unless it is a reader's, it also contains the full secret, and so the old full link.
    */
-  exposesOldFullLink({ role, uses, until }: Pick<InviteTerms, 'role' | 'uses' | 'until'>): boolean {
+  async exposesOldLink({ role, uses, until, isForDevice }: LinkTerms & Pick<InviteTerms, 'until'>): Promise<boolean> {
+    const { credentials, table } = this.#init;
     const original = this.#original;
-    if (original?.endedBy !== null || role === 'reader') return false;
-    return uses !== null || until !== null || (role !== 'owner' && role !== original.role);
+    if (original === null) return false;
+    const isLimited = uses !== null || until !== null;
+    const hasFullSecret = credentials.kind === 'full' && (role !== 'reader' || isForDevice);
+    const grantsLess = isLimited || (role !== 'owner' && role !== original.role);
+    if (original.endedBy === null && hasFullSecret && grantsLess) return true;
+    const readOnly = toBase64Url((await readOnlyLinkKeys(credentials)).publicKey) as InviteId;
+    return isLimited && table()?.invite(readOnly)?.endedBy === null;
   }
 
   #link(key: InviteKey, { role, uses, isForDevice }: LinkTerms): string {

@@ -134,8 +134,7 @@ describe('in a group that gets access control by an upgrade', () => {
       await browsers.outcome(owner.upgrade());
       await browsers.until(() => owner.me !== null, 'access control to begin');
       await expect(browsers.outcome(owner.invites.create(terms))).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
-      const original = owner.invites.list.find(({ by, role }) => by === null && role !== 'reader') ?? expect.fail();
-      await browsers.outcome(owner.invites.revoke(original.id));
+      for (const { id } of owner.invites.list) await browsers.outcome(owner.invites.revoke(id));
       const { key: _key, ...withoutKey } = decodeInvite(await browsers.outcome(owner.invites.create(terms)));
       expect(await grantOf(browsers, encodeInvite(withoutKey), controlled)).toBe('INVITE_ENDED');
     },
@@ -152,6 +151,9 @@ describe('in a group that gets access control by an upgrade', () => {
     const reader = await visit(browsers, link, controlled);
     const { cameBy } = owner.users.list.find(({ id }) => id === reader.me?.id) ?? {};
     expect(owner.invites.list.find(({ id }) => id === cameBy)?.label).toBe('new');
+    const oldReadOnly = owner.invites.list.find(({ by, role }) => by === null && role === 'reader') ?? expect.fail();
+    await browsers.outcome(owner.invites.revoke(oldReadOnly.id));
+    await browsers.outcome(reader.barrier());
     const phone = await visit(browsers, await browsers.outcome(reader.users.linkDevice()), controlled);
     expect(phone.me).toMatchObject({ id: reader.me?.id, role: 'reader' });
   });

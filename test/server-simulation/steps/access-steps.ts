@@ -1,6 +1,7 @@
 /** What users do with roles, invites and links. */
 import { RaftError } from '../../../src/errors.ts';
 import type { EndedInvite } from '../../../src/group/users.ts';
+import type { AccessKind } from '../../../src/identity/derived-keys.ts';
 import { decodeInvite } from '../../../src/identity/invite.ts';
 import type { Browser } from '../browser.ts';
 import type { Acknowledgement } from '../model/ledger.ts';
@@ -51,7 +52,10 @@ export async function invite(
   // An application adds a lifetime to the date on its own clock.
   const localUntil = until + page.browser.computer.clockErrorMs;
   const options = { role, ...(isSingleUse && { uses: 1 }), ...(until < Infinity && { until: localUntil }) };
-  if (role !== 'reader' && (isSingleUse || until < Infinity) && !(await revokeOriginal(page, stage))) return null;
+  if (isSingleUse || until < Infinity) {
+    if (role !== 'reader' && !(await revokeOriginal(page, stage, 'full'))) return null;
+    if (!(await revokeOriginal(page, stage, 'read-only'))) return null;
+  }
   const answer = await manage(page, stage, `invite ${JSON.stringify(options)}`, (group) =>
     group.invites.create(options),
   );
@@ -61,18 +65,21 @@ export async function invite(
   return { link, made: answer.acknowledgement };
 }
 
-/** Ends the full link from before access control, as the guide says to. Returns whether it has ended. */
-async function revokeOriginal(page: Page, stage: Stage): Promise<boolean> {
+/** Ends a link from before access control, as the guide says to. Returns whether it has ended. */
+async function revokeOriginal(page: Page, stage: Stage, access: AccessKind): Promise<boolean> {
   const { site, group } = page;
-  const entry = group?.invites.list.findLast(({ by, role }) => by === null && role !== 'reader');
+  const grants = (role: string): boolean => (role === 'reader') === (access === 'read-only');
+  const entry = group?.invites.list.findLast(({ by, role }) => by === null && grants(role));
   if (site.plan.accessControlFrom !== 2 || entry?.endedBy !== null) return true;
   const isOriginal = ({ text, role }: Link): boolean =>
-    text !== null && role !== 'reader' && decodeInvite(text).key === undefined;
+    text !== null && grants(role) && decodeInvite(text).key === undefined;
   if (site.entrance && isOriginal(site.entrance.link)) site.entrance = null;
   // A room's name grants that link.
-  if (site.nameLink !== null) site.mayBeClosedByName = true;
+  if (site.nameLink !== null && access === 'full') site.mayBeClosedByName = true;
   excuseUnlisted(page, isOriginal);
-  const answer = await manage(page, stage, 'revoke the original link', ({ invites }) => invites.revoke(entry.id));
+  const answer = await manage(page, stage, `revoke the original ${access} link`, ({ invites }) =>
+    invites.revoke(entry.id),
+  );
   if (answer === null) return false;
   for (const { endings } of site.rights.links.filter(isOriginal)) endings.push(answer.acknowledgement);
   return true;
