@@ -31,7 +31,7 @@ export interface PolicyContext {
   readonly raft: Raft;
   readonly machine: Pick<
     ReplicatedMachine<unknown, unknown, unknown>,
-    'requiresAccessControl' | 'running' | 'version' | 'shared'
+    'requiresAccessControl' | 'running' | 'version' | 'shared' | 'definition' | 'seal' | 'proposerOf'
   >;
   readonly peers: Pick<PeerReports, 'isAlwaysOn' | 'isAwaitingReportOf' | 'leadersVersionLimit' | 'linked'>;
   readonly clock: Pick<Clock, 'now'>;
@@ -71,12 +71,23 @@ export interface OriginPolicy {
   isTrusted(member: NodeId): boolean;
 }
 
+/** How a group gets its first users and their roles (P15, P58). */
+export interface RolesStart {
+  /** Whether the group needs the entry that lists them before any command can take effect. */
+  readonly isDue: boolean;
+  /** Whether that entry is due, and this member does not know whom it must name as the owner. */
+  readonly awaitsCreator: boolean;
+  /** Whether this member may make the upgrade that adds roles. */
+  readonly mayAdd: boolean;
+  /** Returns whether an upgrade to `version` would add roles, judging by the entries that this member has applied. */
+  areAddedBy(version: number): boolean;
+}
+
 /** Follows a command from its proposer, through the leader, to the apply loop. */
 export interface CommandSigning {
   /** Whether commands are currently signed. */
   readonly isActive: boolean;
-  /** Whether the group needs a log entry from this policy before any command can take effect. */
-  readonly isAwaitingSetup: boolean;
+  readonly roles: RolesStart;
   /** The number of bytes that `sign` may add to a payload. */
   readonly overheadBytes: number;
   /** The author of this member's commands: null if the user may not write, and undefined if commands have no author. */
@@ -133,7 +144,7 @@ export interface MembershipPolicy {
 
 export const unsignedCommands: CommandSigning = {
   isActive: false,
-  isAwaitingSetup: false,
+  roles: { isDue: false, awaitsCreator: false, mayAdd: false, areAddedBy: () => false },
   overheadBytes: 0,
   author: undefined,
   prepare: () => true,

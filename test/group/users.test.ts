@@ -132,7 +132,7 @@ describe('a group without access control', () => {
     apply: (state, item: string, { author }) => ({ state: [...state, `${author.id}: ${item}`], result: null }),
   });
 
-  test('P15 enables it by upgrading to a version with `may`, and all members become owners', async () => {
+  test('P15 enables it by upgrading to a version with `may`, and keeps the commands that cross it', async () => {
     const names = ['A.1', 'B.1', 'C.1'];
     const groups = new Groups<readonly string[], string, null>(before, names);
     await groups.value(groups.group('A.1').propose('one'));
@@ -150,6 +150,7 @@ describe('a group without access control', () => {
     await groups.value(upgraded);
     await groups.value(Promise.all(proposed));
     await groups.value(groups.group('A.1').propose('last'));
+    // All three have created this group.
     expect(groups.group('A.1').users.list.map(({ id, role }) => [id, role])).toEqual([
       ['A', 'owner'],
       ['B', 'owner'],

@@ -32,13 +32,27 @@ export function checkOpened({ ledger }: Site, reader: string, startedAt: number,
   ledger.checkRead(reader, completeUntil, idsIn(group.state), false);
 }
 
+/** Whether the deployed version adds roles to a group that the backend has created, so that only it can upgrade. */
+export const awaitsBackend = ({ plan, deployed }: Site): boolean =>
+  plan.isCreatedByBackend && plan.accessControlFrom === 2 && deployed === 2;
+
+async function addRoles(stage: Stage, site: Site, group: SimGroup): Promise<void> {
+  // A server that has missed a recovery would reject it afterwards.
+  if (site.isRecoveryImminent || site.hasUnseenRecovery) return;
+  await group.upgrade();
+  site.upgrade = acknowledgeInServer(stage, site);
+  stage.report.count('upgrade');
+  stage.report.tell(`${author} has upgraded ${site.name}`);
+}
+
 /** Opens the group, checks its state, and runs a handler. Resolves with null if that fails, or the server exits. */
 export async function handle<Result>(
-  { server, scheduler, report }: Stage,
+  stage: Stage,
   site: Site,
   handler: (group: SimGroup) => Promise<Result>,
-  at: ServerProcess | null = server.serving,
+  at: ServerProcess | null = stage.server.serving,
 ): Promise<Result | null> {
+  const { scheduler, report } = stage;
   const { plan, deployed } = site;
   const machine = (site.backendMachines[deployed] ??= machineOf(plan, { version: deployed, fault: null }, report));
   // Without an id, `open` creates a group if the namespace has none.
@@ -58,6 +72,7 @@ export async function handle<Result>(
       if (group.id !== site.id) report.fail('one-name', `${author} opened a second group named ${site.name}`);
       report.tell(`${author} has opened ${site.name} with ${idsIn(group.state).join(' ')}`);
       checkOpened(site, author, startedAt, group);
+      if (awaitsBackend(site) && group.versions.pendingUpgrade !== null) await addRoles(stage, site, group);
       return await handler(group);
     } finally {
       group.close();

@@ -1,7 +1,7 @@
 /** Invariant 4, liveness: the faults stop, and then each group must work. */
 import { RaftError } from '../../src/errors.ts';
 import { idsIn } from './application.ts';
-import { inviteAsOnlyOwner, readInBackend, writeInBackend } from './backend-requests.ts';
+import { awaitsBackend, inviteAsOnlyOwner, readInBackend, writeInBackend } from './backend-requests.ts';
 import type { Browser } from './browser.ts';
 import { importCopy } from './imported-copy.ts';
 import type { Write } from './model/ledger.ts';
@@ -256,9 +256,17 @@ function checkOwner({ server, report }: Stage, { id, name, plan }: Site): void {
 async function useBackend(stage: Stage, site: Site): Promise<void> {
   const { plan, deployed, upgrade } = site;
   // Its machine is ahead of the group until an owner has upgraded that.
-  if (deployed === 2 && upgrade?.mayBeLost !== false) return;
+  if (deployed === 2 && upgrade?.mayBeLost !== false && !awaitsBackend(site)) return;
   await insist(stage, site, 'the backend cannot read', () => readInBackend(stage, site));
   if (plan.isCreatedByBackend) await insist(stage, site, 'the backend cannot write', () => writeInBackend(stage, site));
+}
+
+/** Whether the group stays without roles, because the browser that has created it has deleted its copy (P58). */
+function hasLostCreator(stage: Stage, site: Site): boolean {
+  const { id, plan } = site;
+  if (id === null || plan.accessControlFrom !== 2 || plan.isCreatedByBackend) return false;
+  const hasCreator = stage.browsers.some(({ stores }) => stores.groups.get(id)?.isCreator === true);
+  return !hasCreator && stage.pagesOf(site).every(({ group }) => (group?.me ?? null) === null);
 }
 
 /** All browsers return. The server must lead the group again, and each member must see a new write. */
@@ -300,16 +308,15 @@ async function reunite(stage: Stage, site: Site): Promise<void> {
   checkOwner(stage, site);
   await awaitTable(stage, site, write);
   if (stage.plan.hasBackend) await useBackend(stage, site);
-  if (site.deployed >= (site.plan.accessControlFrom ?? Infinity)) {
+  if (site.deployed >= (site.plan.accessControlFrom ?? Infinity) && !hasLostCreator(stage, site)) {
     if (site.plan.hasOutbox && site.unsettledChanges.size > 0) await awaitRoleChanges(stage, site);
     const until = Math.floor(scheduler.date) + (dice.chance(0.7) ? hourMs / 2 : 2 * dayMs);
     const terms = { role: 'editor', isSingleUse: false, until } as const;
     site.entrance = await insist(stage, site, 'no owner can make an invite', () => {
       const owner = keptWith((role) => role === 'owner');
       if (owner !== undefined) return invite(owner, stage, terms);
-      // A recovery drops all browsers, so the backend can add roles to its group before any of them has joined again.
-      const mayBeAlone = site.plan.isCreatedByBackend && site.plan.accessControlFrom === 2 && site.recoveries.size > 0;
-      return mayBeAlone ? inviteAsOnlyOwner(stage, site) : undefined;
+      // A backend that adds roles to its group is the only owner.
+      return awaitsBackend(site) ? inviteAsOnlyOwner(stage, site) : undefined;
     });
   }
   await insist(stage, site, 'the server does not keep the group', async () => {

@@ -80,5 +80,7 @@ export function simAccessControl(
     group: simGroup,
     generationAt,
     founding: () => [],
+    // A simulated group starts with several members.
+    isCreator: () => true,
   };
 }

@@ -9,6 +9,7 @@ import { readGroupDate } from './invite-expiry.ts';
 import { noInviteKey } from './keys/invite-key.ts';
 import { type InviteLinks, openTo } from './invite-links.ts';
 import type { ReplicaView } from './replica-view.ts';
+import type { UserRecord } from './table/records.ts';
 
 export interface ServerInviteInit {
   readonly replica: ReplicaView;
@@ -27,6 +28,13 @@ const needsOwner: HostingStatus = {
   isHosted: false,
   problem: 'the server is not saving this group yet: an owner of the group has to open it first',
 };
+
+/**
+ * Returns whether a user can be a server without that role. A server is an owner if its backend has created the group,
+ * and is among the first editors if the browser that enabled access control had never been connected to it.
+ */
+const mayBeServer = ({ role, cameBy }: Pick<UserRecord, 'role' | 'cameBy'>): boolean =>
+  role === 'owner' || (role === 'editor' && cameBy === null);
 
 export class ServerInvite {
   readonly #init: ServerInviteInit;
@@ -143,19 +151,18 @@ export class ServerInvite {
       const { table } = replica;
       const author = table?.authorOf(hostOf(member));
       const user = author && table?.user(author.id);
-      // A server is an owner if its backend has created the group, or if the browser that enabled access control had
-      // never been connected to it.
-      return user && (table?.isServer(user) === true || (user.role === 'owner' && isLogOnly(machineVersion)));
+      return user && (table?.isServer(user) === true || (mayBeServer(user) && isLogOnly(machineVersion)));
     });
   }
 
   get #hasServer(): boolean {
     const { replica } = this.#init;
     const { table, member, current } = replica;
-    const isOwningServer = (id: NodeId): boolean =>
-      replica.roleOf(hostOf(id)) === 'owner' && current.lastSeen.wasServer(id);
+    const isUnmarkedServer = (id: NodeId): boolean =>
+      current.lastSeen.wasServer(id) &&
+      table?.users.some((user) => mayBeServer(user) && user.id === table.authorOf(hostOf(id))?.id) === true;
     return (
-      table?.users.some((user) => table.isServer(user)) === true || member.configuration.voters.some(isOwningServer)
+      table?.users.some((user) => table.isServer(user)) === true || member.configuration.voters.some(isUnmarkedServer)
     );
   }
 

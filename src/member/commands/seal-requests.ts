@@ -27,6 +27,7 @@ import type { GroupRegion, Seal } from '../../machine/environment/seal.ts';
 import { Backoff } from '../../retry.ts';
 import type { AttachedPolicy, CommandSigning } from '../member-policy.ts';
 import type { PeerReports } from '../peer-reports.ts';
+import { refusalOfRoles } from './pending-upgrades.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
 import type { Proposals } from './proposals.ts';
 
@@ -205,8 +206,9 @@ export class SealRequests {
     const { isFenced } = machine.sealing;
     const upgrade = proposals.upgrades.first(running);
     if (upgrade !== undefined) {
-      const needsFence = !this.#isReadyForUpgrade && machine.stateError === null && this.#upgradeRefusal === null;
-      return needsFence ? { version: versionOf(upgrade.payload), isForUpgrade: true, isStrict } : null;
+      const version = versionOf(upgrade.payload);
+      const refusal = machine.stateError ?? this.#upgradeRefusal ?? refusalOfRoles(signing.roles, version);
+      return !this.#isReadyForUpgrade && refusal === null ? { version, isForUpgrade: true, isStrict } : null;
     }
     this.#upgradeRefusal = null;
     if (machine.seal !== null) return null;
@@ -299,8 +301,11 @@ export class SealRequests {
    * for the fence. It does not wait for a member's update, because it holds up later commands.
    */
   prepareUpgrade(upgrade: Uint8Array): Uint8Array | RaftError | null {
-    if (!this.#isSealable) return upgrade;
     const version = versionOf(upgrade);
+    // An earlier release may have left such an upgrade in the outbox.
+    const refusal = refusalOfRoles(this.#init.signing.roles, version);
+    if (refusal !== null) return refusal;
+    if (!this.#isSealable) return upgrade;
     if (!this.#maySeal) return new RaftError('NOT_ALLOWED', 'only an owner may upgrade the group');
     if (this.#isReadyForUpgrade) {
       const sealing = this.#upgrades.get(upgrade) ?? sealingUpgrade(version, this.#sealFor(version));

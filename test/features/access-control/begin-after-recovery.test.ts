@@ -45,24 +45,25 @@ async function enableAfterRecovery(server: Partial<HostDeps> = {}) {
 
   // A full group keeps the browser outside the configuration, where every browser is until the leader has added it.
   await browsers.opened((await browsers.browser(1, server)).join(statelessMachine, invite, full));
-  const owner = await browsers.opened((await browsers.browser(2)).join(controlled, invite, fixed));
-  await browsers.until(() => owner.me !== null, 'access control to begin');
-  return { browsers, owner };
+  const page = await browsers.opened((await browsers.browser(2)).join(controlled, invite, fixed));
+  await browsers.until(() => page.me !== null, 'access control to begin');
+  return { browsers, page };
 }
 
 test('a browser that enables access control after a recovery lists the server, which is the only voter', async () => {
-  const { browsers, owner } = await enableAfterRecovery();
-  expect(owner.users.list.map((user) => [user.id, user.role])).toEqual([
-    [browsers.user(2), 'owner'],
+  const { browsers, page } = await enableAfterRecovery();
+  expect(page.users.list.map((user) => [user.id, user.role])).toEqual([
+    [browsers.user(0), 'owner'],
     [browsers.user(1), 'server'],
+    [browsers.user(2), 'editor'],
   ]);
-  await browsers.outcome(owner.propose(2));
-  expect(owner.state).toBe(3);
+  await browsers.outcome(page.propose(2));
+  expect(page.state).toBe(3);
 });
 
 test("a browser that enables access control in a backend's group leaves the backend an owner", async () => {
-  const { browsers, owner } = await enableAfterRecovery({ isOwner: () => true });
-  expect(owner.users.list.find(({ id }) => id === browsers.user(1))?.role).toBe('owner');
+  const { browsers, page } = await enableAfterRecovery({ isOwner: () => true });
+  expect(page.users.list.find(({ id }) => id === browsers.user(1))?.role).toBe('owner');
 });
 
 test('the leader refuses a `begin` operation that omits a voter or a connected server', async () => {

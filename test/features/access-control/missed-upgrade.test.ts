@@ -36,7 +36,7 @@ test('a browser that has missed the upgrade reconnects if it opens a new invite'
   const back = await browsers.opened((await browsers.browser(1)).join(controlled, link, fixed));
   await browsers.outcome(back.propose(2));
   expect(back.state).toBe(3);
-  expect(back.me?.role).toBe('owner');
+  expect(back.me?.role).toBe('editor');
 });
 
 test('a server that has missed the upgrade reconnects if it is given a new invite', async () => {
@@ -50,7 +50,7 @@ test('a server that has missed the upgrade reconnects if it is given a new invit
 });
 
 test.each([
-  ['browser', 'owner'],
+  ['browser', 'editor'],
   ['server', 'server'],
 ] as const)('a %s that is offline during the upgrade gets the role %s', async (absent, role) => {
   const { browsers, owner } = await upgradedWithout(absent);

@@ -32,7 +32,15 @@ function signsInLog(generation: string, raft: { readonly appliedIndex: number; r
   table.enable({ users: [{ device, role: 'owner' }], invites: [] }, at);
   table.applySystem(encodeOperation({ kind: 'accounts' }), table.authorOf(device) ?? expect.fail(), at, 'device');
   const context = { raft, signed: () => undefined } as unknown as PolicyContext;
-  const init = { ...context, table, keys, group: 'group', generationAt: () => generation, founding: null };
+  const init = {
+    ...context,
+    table,
+    keys,
+    group: 'group',
+    generationAt: () => generation,
+    founding: null,
+    isCreator: () => false,
+  };
   const batch = { session: sessionId('outbox', 20), sequence: 1, known: 0, payloads: [Uint8Array.of(0)] };
   return new SignedCommands(init).sign(batch).length > 0;
 }
@@ -49,7 +57,15 @@ test('P54 a command that names its maker is signed only when the log is applied 
   const makers = [{ id: table.authorOf(device)?.id ?? expect.fail(), name: '', since: { recoveries: 0, index: 1 } }];
   function signsAt(appliedIndex: number): boolean {
     const context = { raft: { appliedIndex, lastIndex: 30 }, signed: () => undefined } as unknown as PolicyContext;
-    const init = { ...context, table, keys, group: 'group', generationAt: () => '', founding: null };
+    const init = {
+      ...context,
+      table,
+      keys,
+      group: 'group',
+      generationAt: () => '',
+      founding: null,
+      isCreator: () => false,
+    };
     const batch = { session: sessionId('outbox', 20), sequence: 1, known: 0, payloads: [Uint8Array.of(0)], makers };
     return new SignedCommands(init).sign(batch).length > 0;
   }

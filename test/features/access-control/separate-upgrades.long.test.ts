@@ -37,6 +37,8 @@ async function split() {
   second.close();
   const database = browsers.databases[recoverer] ?? expect.fail();
   await browsers.outcome(forceNewGeneration(database, (await database.group(id)) ?? expect.fail(), randomBytes));
+  // Up to 1.0.0-rc.3, every writer could add roles.
+  await database.updateGroup(id, { isCreator: true });
 
   const conflicts = new Map<number, RaftError>();
   const join = async (number: number, link = invite): Promise<Sayings> => {
@@ -107,7 +109,7 @@ test('P14 an old voter that knows of the recovery does not refuse an invite of t
 test('the sync status of the old voter offers to dismiss its problem', async () => {
   const { browsers, join } = await split();
   await join(recoverer);
-  const sync = trackSync(await join(oldVoter));
+  const sync = trackSync(await join(oldVoter), { people: false });
   await browsers.until(() => sync.getSnapshot().notices[0]?.text.includes('separate version') === true, 'the problem');
   expect(sync.getSnapshot()).toMatchObject({ state: 'problem', notices: [{ actions: [{ label: 'Dismiss' }] }] });
   await sync.getSnapshot().notices[0]?.actions[0]?.run();

@@ -33,7 +33,7 @@ const after = defineMachine({
   previous: before,
 });
 
-test('P15 enabling access control makes all members owners, and old invites work until an owner revokes them', async () => {
+test('P15 enabling access control makes the other writers editors, and old invites work until an owner revokes them', async () => {
   const browsers = new Browsers();
   const hosts = [await browsers.browser(0), await browsers.browser(1)] as const;
   const created = await browsers.opened(hosts[0].create(before, signalingUrl));
@@ -56,7 +56,7 @@ test('P15 enabling access control makes all members owners, and old invites work
   await browsers.outcome(first.upgrade({ timeoutMs: 60_000 }));
   expect(await browsers.outcome(second.propose('signed'))).toBe(3);
   expect(first.state.at(-1)).toEqual({ by: browsers.host(1), text: 'signed' });
-  expect(first.users.list.map(({ role }) => role)).toEqual(['owner', 'owner', 'owner']);
+  expect(first.users.list.map(({ role }) => role)).toEqual(['owner', 'editor', 'editor']);
   const old = await browsers.opened((await browsers.browser(5)).join(before, invite));
   await browsers.until(() => old.status().member.halted !== null, 'the old code to know');
   expect(old.status().member.halted).toMatchObject({ code: 'UPGRADE_REQUIRED' });

@@ -71,6 +71,9 @@ async function recoverWithoutServer(stage: Stage, upgraded: Upgraded) {
     await scheduler.sleep(6000);
     await inTab(before.process, () => before.group.recover({ acceptDataLoss: true }));
     await before.close();
+    // Up to 1.0.0-rc.3, every writer could add roles.
+    const record = recoverers.stores.groups.get(id);
+    if (record && upgraded === 'both sides') recoverers.stores.groups.set(id, { ...record, isCreator: true });
     const alone = await open(stage, recoverers, guarded, invite);
     if (upgraded === 'both sides') await alone.upgrade();
     await alone.write('recovered');
@@ -86,10 +89,10 @@ const split =
     const { id, invite, owners, recoverers } = await recoverWithoutServer(stage, upgraded);
     const owner = await open(stage, owners, guarded, invite);
     await owner.upgrade();
-    const { users, me } = owner.group;
-    const otherOwner = users.list.find((each) => each.role === 'owner' && each.id !== me?.id);
-    if (otherOwner === undefined) throw new Error('the recovering user is not listed');
-    if (user === 'removed') await inTab(owner.process, () => users.remove(otherOwner.id));
+    const { users } = owner.group;
+    const editor = users.list.find(({ role }) => role === 'editor');
+    if (editor === undefined) throw new Error('the recovering user is not listed');
+    if (user === 'removed') await inTab(owner.process, () => users.remove(editor.id));
     await owner.write('guarded');
 
     const recoverer = await open(stage, recoverers, guarded, invite);
@@ -127,11 +130,12 @@ const split =
 const missedUpgrade: Scenario = async (stage) => {
   const { server } = stage;
   for (const page of [...stage.pages]) stage.close(page, 'leaves');
-  const founder = await open(stage, await stage.newBrowser(true), unguarded, null);
+  const creators = await stage.newBrowser(true);
+  const founder = await open(stage, creators, unguarded, null);
   await founder.write('shared');
   const { invite } = founder.group;
-  const owner = await open(stage, await stage.newBrowser(true), guarded, invite);
   await founder.close();
+  const owner = await open(stage, creators, guarded, invite);
   await stage.scheduler.sleep(20_000);
   const { leader } = owner.group.status().member;
   server.trouble(0);
