@@ -8,7 +8,10 @@ const roles = ['owner', 'editor', 'reader'] as const;
 export function UsersPanel(): ReactElement | null {
   const group = useGroup();
   const { me, users } = useUsers();
-  const mayUpgrade = useConnection(({ phase }) => phase === 'running' && group.users.list.length === 0);
+  const mayUpgrade = useConnection(
+    ({ phase }) =>
+      phase === 'running' && group.users.list.length === 0 && !group.versions.pendingUpgrade?.awaitsCreator,
+  );
   const [link, setLink] = useState('');
   const [ended, setEnded] = useState<readonly EndedInvite[]>([]);
   const [problem, setProblem] = useState('');

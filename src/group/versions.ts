@@ -33,6 +33,8 @@ export interface PendingUpgrade {
    * the group has no access control yet.
    */
   readonly owners: readonly AwaitedOwner[] | null;
+  /** Set if this version adds `may`, and only another browser or a backend, the group's creator, can upgrade to it. */
+  readonly awaitsCreator?: true;
   /** The same as English sentences for end users. It contains other users' names, so insert it as text. */
   readonly userMessage: string;
 }

@@ -226,6 +226,15 @@ function englishTexts(noun: string): AllTexts {
     nothingTicked: 'Tick the changes that you want to add.',
 
     upgrade: ({ userMessage }) => `${userMessage} Until then, the ${noun} keeps its earlier rules and limits.`,
+    needsCreator: `The update adds roles, so it waits until this ${noun} is opened in the browser that created it. Until then, the ${noun} keeps its earlier rules and limits.`,
+    unstarted: `The update adds roles, so new changes wait until this ${noun} is opened in the browser that created it.`,
+    copyWithoutCreator: [
+      `Copy to a new ${noun}`,
+      `If its creator can open this ${noun} once more, wait for that: everybody then keeps their link.`,
+      `If not, or if that does not help, start a new ${noun} with what you see here, including your unsaved changes.`,
+      'You will own the copy, and must invite everybody again. Agree with the others on who makes it.',
+      'Copy',
+    ],
     otherSite: `This ${noun} belongs to another site, so it keeps that site's rules and limits.`,
     checking: 'Looking for another version of the app…',
     available: 'A newer version is available. Reload the page to get it.',

@@ -2,6 +2,7 @@
 import { Backoff } from '../retry.ts';
 import type { Part, SyncContext } from './context.ts';
 import type { SyncNotice } from './types.ts';
+import { copyState } from './ways-out.ts';
 
 /** The delay after a failed upgrade. It doubles, because every attempt adds a log entry. */
 const firstRetryMs = 5000;
@@ -30,7 +31,8 @@ export class Upgrading implements Part {
       );
     }
     // The user's role can change in either direction while the call waits.
-    const isAllowed = pendingUpgrade?.owners === null && !group.control.replica().isReadOnly && host.isOwnSite();
+    const hasRole = pendingUpgrade?.owners === null && !pendingUpgrade.awaitsCreator;
+    const isAllowed = hasRole && !group.control.replica().isReadOnly && host.isOwnSite();
     if (isWanted && isAllowed) this.#attempt ??= this.#startAttempt();
     else this.#endAttempt();
   }
@@ -38,9 +40,28 @@ export class Upgrading implements Part {
   notices(): SyncNotice[] {
     const { group, host, texts } = this.#context;
     const { pendingUpgrade } = group.versions;
-    if (pendingUpgrade === null) return [];
+    if (pendingUpgrade === null) return this.#isUnstarted ? [this.#withoutCreator(texts.unstarted)] : [];
+    if (host.isOwnSite() && pendingUpgrade.awaitsCreator) return [this.#withoutCreator(texts.needsCreator)];
     const text = host.isOwnSite() ? texts.upgrade(pendingUpgrade) : texts.otherSite;
     return [{ id: 'upgrade', kind: 'update', text, actions: [] }];
+  }
+
+  /** Whether no command can take effect until the creator returns, as in a group that was empty when it gained `may`. */
+  get #isUnstarted(): boolean {
+    const { group } = this.#context;
+    const { member } = group.control.replica();
+    // A newcomer to a group with roles has no table either, until it has caught up.
+    return member.policy.signing.roles.awaitsCreator && group.status().phase === 'running' && !member.halted;
+  }
+
+  /** Nobody can tell whether the creator will return, so the copy is offered at once. */
+  #withoutCreator(text: string): SyncNotice {
+    const context = this.#context;
+    const { group, texts, options, environment } = context;
+    const copy = options.copy && context.action(texts.copyWithoutCreator, () => copyState(context));
+    const startNew = environment.outlets?.newGroup(group.id);
+    const action = copy ?? (startNew && context.action(texts.startNew, startNew));
+    return { id: 'creator', kind: 'update', text, actions: action ? [action] : [] };
   }
 
   #startAttempt(): AbortController {

@@ -137,7 +137,7 @@ function downloadOf(context: SyncContext, id: GroupId, question: SyncQuestion): 
   return [context.action(question, download)];
 }
 
-async function copyState(context: SyncContext): Promise<void> {
+export async function copyState(context: SyncContext): Promise<void> {
   await context.options.copy?.(context.state());
 }
 

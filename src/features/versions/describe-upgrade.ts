@@ -19,7 +19,11 @@ function subjectOf(voters: readonly AwaitedVoter[]): string {
   return listOf(parts, 'and');
 }
 
-export function describeUpgrade({ voters, owners }: Pick<PendingUpgrade, 'voters' | 'owners'>): string {
+export function describeUpgrade({
+  voters,
+  owners,
+  awaitsCreator,
+}: Omit<PendingUpgrade, 'from' | 'userMessage'>): string {
   const outdated = voters.filter(({ isConnected }) => isConnected);
   const offline = voters.filter(({ isConnected }) => !isConnected);
   const steps: string[] = [];
@@ -30,6 +34,7 @@ export function describeUpgrade({ voters, owners }: Pick<PendingUpgrade, 'voters
     const who = names.length > 0 ? `an owner (${listOf(names, 'or')})` : 'an owner';
     steps.push(`for ${who} to open the new version`);
   }
+  if (awaitsCreator) steps.push('for the creator to open the new version, because it adds roles');
   // Only a backend's group has no other owner.
   if (owners?.length === 0) return 'The update is waiting for the server.';
   return steps.length === 0 ? 'The update is not complete yet.' : `The update is waiting ${listOf(steps, 'and')}.`;

@@ -77,7 +77,7 @@ export class VersionWatch implements GroupFeature {
     const { group, replicas, proposals } = this.#context;
     const pending = this.versions.pendingUpgrade;
     this.#cancelWarning = null;
-    if (pending?.owners !== null || pending.voters.length > 0) return;
+    if (pending?.owners !== null || pending.voters.length > 0 || pending.awaitsCreator) return;
     if (replicas.visible.isReadOnly || group.control.proposing.isUpgradeRequested) return;
     proposals.keeper.warn('the group runs an older machine version: call group.upgrade()');
   }
@@ -103,7 +103,13 @@ export class VersionWatch implements GroupFeature {
     const from = this.#olderVersion();
     // A halted member does not know what the group runs now.
     if (from === null || status.member.halted) return null;
-    const awaited = { voters: this.#awaitedVoters(status), owners: this.#sources.users?.awaitedOwners() ?? null };
+    const { machine, replicas } = this.#context;
+    const { roles } = replicas.visible.member.policy.signing;
+    const awaited = {
+      voters: this.#awaitedVoters(status),
+      owners: this.#sources.users?.awaitedOwners() ?? null,
+      ...(!roles.mayAdd && roles.areAddedBy(machine.version) && { awaitsCreator: true as const }),
+    };
     return { from, ...awaited, userMessage: describeUpgrade(awaited) };
   }
 
