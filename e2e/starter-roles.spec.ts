@@ -77,7 +77,13 @@ for (const isHosted of [false, true]) {
 
     followGuide(site);
     await site.deploy();
+    // The first page with the new rules is a visitor's.
+    const early = await newTab(away.context(), ann.url());
+    await expect(early.getByText('opened in the browser that created it')).toBeVisible();
+    await expect(button(early, 'Copy to a new board')).toBeVisible();
+    await early.close();
     await ann.reload();
+    await expect(button(ann, 'Create my link')).toBeVisible();
     const editorLink = await share(ann, 'Can edit');
     expect(editorLink).toBe(oldLink);
     const viewerLink = await share(ann, 'Can view', 'Create a link');
@@ -99,6 +105,7 @@ for (const isHosted of [false, true]) {
     const back = await newTab(away.context(), ann.url());
     await add(back, 'To do', 'Rest');
     await expect(cards(ann, 'To do')).toHaveText(['Pack', 'Cook', 'Read', 'Rest']);
+    await expectNoLink(back, 'Can view');
     const newcomer = await visit(await share(back, 'Can edit'));
     await expectNoLink(newcomer, 'Can view');
   });
