@@ -46,7 +46,7 @@ export class Upgrading implements Part {
     return [{ id: 'upgrade', kind: 'update', text, actions: [] }];
   }
 
-  /** Whether no command can take effect until the creator returns, as in a group that was empty when it gained `may`. */
+  /** Whether all commands wait for the creator, as in a group that was empty when it gained `may`. */
   get #isUnstarted(): boolean {
     const { group } = this.#context;
     const { member } = group.control.replica();

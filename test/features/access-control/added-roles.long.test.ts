@@ -53,7 +53,7 @@ async function upgradedList() {
   return { ...list, owner };
 }
 
-test("a visitor's page keeps the old rules, says why and offers a copy, until the creator's page adds roles", async () => {
+test("P58 a visitor's page keeps the old rules, says why and offers a copy, until the creator's page adds roles", async () => {
   const { browsers, created, visitors, visit, rolesIn, roles, leave } = await sharedList();
   await leave([created, ...visitors.toReversed()]);
   const visitor = await visit(vic);
@@ -85,7 +85,7 @@ test('a visitor who returns after the roles were added is not refused an upgrade
   expect(visitor.me?.role).toBe('owner');
 });
 
-test("if the creator's page closes right after its upgrade, a visitor's page names her as the owner", async () => {
+test("P58 if the creator's page closes right after its upgrade, a visitor's page names her as the owner", async () => {
   const { browsers, created, visitors, visit, rolesIn, roles, leave } = await sharedList();
   await leave([...visitors, created]);
   const pages = [await visit(ann, interrupted), await visit(vic, interrupted)];
@@ -117,7 +117,10 @@ test('a newcomer to a list with roles is never told to wait for its creator', as
   const view = new TrackedView(browsers, newcomer);
   const texts = new Set<string>();
   await browsers.until(
-    () => texts.add(view.text) && newcomer.me !== null && newcomer.state.length === 1,
+    () => {
+      texts.add(view.text);
+      return newcomer.me !== null && newcomer.state.length === 1;
+    },
     'the join',
     1,
   );

@@ -3,7 +3,7 @@
  * upgrade that calls for it. `SignedCommands` has one `FirstTable`.
  *
  * The group's creator is its only first owner (P58). No entry names her, so only her own browser knows, and only that
- * browser adds roles. If it closes between the upgrade and `begin`, any writer proposes `begin` for the upgrade's author.
+ * browser adds roles. If it closes between the upgrade and `begin`, any writer names the upgrade's author.
  */
 import { membersOf } from '../../../core/configuration.ts';
 import type { NodeId } from '../../../core/types.ts';
