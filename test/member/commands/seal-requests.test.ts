@@ -12,6 +12,7 @@ import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { ReplicatedMachine } from '../../../src/machine/replicated-machine.ts';
 import type { ProposalBatch } from '../../../src/member/commands/proposal-queue.ts';
 import { SealRequests, type SealRequestsInit } from '../../../src/member/commands/seal-requests.ts';
+import { unsignedCommands } from '../../../src/member/member-policy.ts';
 import { signalingUrl, Tabs } from '../../host/tabs.ts';
 import { alice, callEntry } from '../../machine/log.ts';
 
@@ -51,6 +52,7 @@ class Asker {
   };
   readonly signing = {
     isActive: false,
+    roles: unsignedCommands.roles,
     author: { role: 'owner' },
     sign: vi.fn(({ payloads }: ProposalBatch) => payloads),
   };
@@ -386,6 +388,13 @@ describe('C35 in a group with unsealed commands', () => {
     const sealing = requests.prepareUpgrade(upgrade);
     expect(requests.prepareUpgrade(upgrade)).toBe(sealing);
     expect(asker.apply(sealing as Uint8Array, 2).machine.seal?.version).toBe(2);
+  });
+
+  test("P58 a visitor's restored upgrade that adds roles is refused, and asks for no fence", () => {
+    const asker = unsealed([upgrade], second);
+    asker.signing.roles = { ...unsignedCommands.roles, areAddedBy: () => true };
+    expect(asker.step()).toEqual([true, 0]);
+    expect(asker.requests.prepareUpgrade(upgrade)).toMatchObject({ code: 'NOT_ALLOWED' });
   });
 
   test('a rejected fence refuses the pending upgrade, but not the next one', () => {
