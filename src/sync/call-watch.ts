@@ -81,8 +81,8 @@ export class CallWatch {
   }
 
   #failed({ proposal, isTaking }: Call, error: RaftError): boolean | Promise<boolean> {
-    // The outbox has the command, or exchanges it for a row.
-    if (proposal.outboxState === 'persisted') return true;
+    // The outbox has the command, or exchanges it for a row, or the group has it.
+    if (proposal.outboxState === 'persisted' || proposal.isSavedWithoutResult) return true;
     if (isTaking || error.code === 'ABORTED') return false;
     return this.#review.keepUnstored(proposal, error);
   }

@@ -27,6 +27,13 @@ export const ofOtherUserError = (): RaftError =>
     userMessage: 'The change was not sent, because this browser had become another member.',
   });
 
+/** The error of a call whose command was applied, but whose result no member that is online has (K24). */
+export const withheldResultError = (): RaftError =>
+  new RaftError('SESSION_FORGOTTEN', 'the command was applied, but its result is not known: do not propose it again', {
+    outcome: 'unknown',
+    userMessage: 'Your change was saved.',
+  });
+
 /** Whether the outbox has a command: not stored, being written, or written. */
 export type OutboxState = 'not-persisted' | 'persisting' | 'persisted';
 
@@ -59,6 +66,8 @@ export interface ProposalHandle {
   readonly held?: HeldOutcome | undefined;
   /** The index of the entry at which the machine applied or rejected the command; undefined until then. */
   readonly index?: Index | undefined;
+  /** Whether the command was applied, although its call fails with `withheldResultError`. */
+  readonly isSavedWithoutResult?: true | undefined;
   /** Whether the application has read `settled` of the command's entry in `pending` or `restored`. */
   isObserved?: boolean;
   /**
@@ -169,6 +178,7 @@ export class Proposal<Result> implements RestoredProposal<Result>, ProposalTimes
   /** The write that takes the kept row which this command retries. */
   declare take: KeptWrite | undefined;
   held: HeldOutcome<Result> | undefined;
+  declare isSavedWithoutResult: true | undefined;
   proposedAt: number | null = null;
   sentAt: number | null = null;
   readonly #owner: ProposalOwner;
