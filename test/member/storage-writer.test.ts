@@ -90,7 +90,7 @@ test('D14 D19 the commit index does not overtake entries that wait for the store
   const { storage, issued } = slowStore();
   const fail = (error: RaftError): never => expect.fail(error.message);
   const writer = new StorageWriter({ storage, durable: () => undefined, compact: () => null, fail });
-  const raft = { commit: 1, hardStateWithCommit: { term: 1, vote: null, commit: 1 } };
+  const raft = { commit: 1, durableCommit: 0, hardStateWithCommit: { term: 1, vote: null, commit: 1 } };
   const flusher = new CommitFlusher(raft, storage, writer, fail);
   writer.resume();
   writer.write(write(1, { entries: [{ index: 1, term: 1, kind: 'empty', data: new Uint8Array(0) }] }));

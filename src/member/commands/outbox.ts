@@ -12,6 +12,7 @@ import type {
   Storage,
   StoredProposal,
 } from '../../storage/storage.ts';
+import type { Index } from '../../core/types.ts';
 
 /** Called with null when a change is durable, or with QUOTA_EXCEEDED if the store is full. */
 type Done = (error: RaftError | null) => void;
@@ -43,6 +44,19 @@ interface OutboxChanges {
   placementChange: PlacementChange | null;
 }
 
+/** The member whose commands the outbox holds. */
+export interface OutboxListener {
+  /** Called when there is something to send or store, or when the list of proposals has changed. */
+  changed(): void;
+  /** Called when the store that holds the outbox has failed permanently. */
+  failed(error: RaftError): void;
+  /**
+   * Returns whether the member's stored commit index covers an applied entry. If not, it writes that index, and
+   * flushes the outbox afterwards.
+   */
+  storesCommit(index: Index): boolean;
+}
+
 const noChanges = (): OutboxChanges => ({ add: new Map(), remove: [], placementChange: null });
 
 export class Outbox {
@@ -56,6 +70,10 @@ export class Outbox {
   #isWriting = false;
   /** Whether writes are paused until the next tick, because the store was full. */
   #isPaused = false;
+  /** Whether a tick has passed since a queued removal. */
+  #isRemovalDue = false;
+  /** The last entry that has applied a command whose removal is queued; 0 if there is none. */
+  #appliedAt: Index = 0;
 
   constructor(storage: Pick<Storage, 'outbox' | 'keep'>, durability: Durability) {
     const { placement } = storage.outbox;
@@ -106,8 +124,10 @@ export class Outbox {
    * @param isUrgent whether a caller is waiting. If not, the removal is written with the next change or at the next
    *   tick.
    * @param kept written in the same transaction
+   * @param appliedAt the entry that has applied the command, if any
    */
-  remove(number: number, isUrgent: boolean, done: () => void, kept?: KeptWrite): void {
+  remove(number: number, isUrgent: boolean, done: () => void, kept?: KeptWrite, appliedAt: Index = 0): void {
+    this.#appliedAt = Math.max(this.#appliedAt, appliedAt);
     this.#queued.remove.push({ number, isUrgent, done, kept });
   }
 
@@ -125,14 +145,21 @@ export class Outbox {
    * removals.
    * @param mayCommandsWait true if new commands alone should not trigger a write
    */
-  flush(mayCommandsWait: boolean, isTick: boolean, changed: () => void, failed: (error: RaftError) => void): void {
-    if (isTick) this.#isPaused = false;
+  flush(mayCommandsWait: boolean, isTick: boolean, listener: OutboxListener): void {
     const { add, remove, placementChange } = this.#queued;
-    const isDue = remove.some(({ isUrgent }) => isTick || isUrgent) || (placementChange?.done ?? null) !== null;
-    if (this.mayWrite && (isDue || (add.size > 0 && !mayCommandsWait))) this.#store(changed, failed);
+    if (isTick) this.#isPaused = false;
+    this.#isRemovalDue ||= isTick && remove.length > 0;
+    const isCommandDue = (placementChange?.done ?? null) !== null || (add.size > 0 && !mayCommandsWait);
+    if (!this.mayWrite || !(isCommandDue || this.#isRemovalDue || remove.some(({ isUrgent }) => isUrgent))) return;
+    // D21: a restart would hide a saved command that is neither here nor below the stored commit index. A new command
+    // cannot wait for that write, and its sequence number is right only together with the removals.
+    const isCommitStored = this.#appliedAt === 0 || listener.storesCommit(this.#appliedAt);
+    if (isCommitStored || isCommandDue) this.#store(listener);
   }
 
-  #store(changed: () => void, failed: (error: RaftError) => void): void {
+  #store(listener: OutboxListener): void {
+    this.#isRemovalDue = false;
+    this.#appliedAt = 0;
     const changes = this.#queued;
     this.#queued = noChanges();
     this.#isWriting = true;
@@ -141,10 +168,10 @@ export class Outbox {
       if (error === null) this.#stored(changes);
       else if (error.code === 'QUOTA_EXCEEDED') this.#refused(changes, error);
       else {
-        failed(error);
+        listener.failed(error);
         return;
       }
-      changed();
+      listener.changed();
     });
   }
 

@@ -54,6 +54,8 @@ export class ProposalQueue<Result> {
   changes = 0;
   #list: readonly RestoredProposal<Result>[] = [];
   #listedAt = 0;
+  /** When the earliest pending command of the browser's other tabs was made. See `CommandOrder`. */
+  earliestElsewhere: number = Number.POSITIVE_INFINITY;
 
   get length(): number {
     return this.#assigned.length + this.#unassigned.length;
@@ -164,6 +166,11 @@ export class ProposalQueue<Result> {
     return this.#inFlight === this.length;
   }
 
+  /** Returns whether a command must get no sequence number yet, because another tab has an earlier one (D22). */
+  isHeldUp({ sequence, wallTime, payload }: Proposal<Result>): boolean {
+    return sequence === null && Math.floor(wallTime) > this.earliestElsewhere && isCommand(payload);
+  }
+
   /** Returns the next commands to send: up to `maxBytes`, but at least one command. Null if none can be sent now. */
   nextBatch(session: SessionId, maxBytes: number, limits: SendLimits | null): ProposalBatch | null {
     const sequence = this.nextSequence;
@@ -172,7 +179,7 @@ export class ProposalQueue<Result> {
     let bytes = 0;
     while (this.#inFlight + payloads.length < maxInFlight && limits?.maySend(sequence + payloads.length) !== false) {
       const proposal = this.at(this.#inFlight + payloads.length);
-      if (proposal === undefined) break;
+      if (proposal === undefined || this.isHeldUp(proposal)) break;
       const { payload, madeBy } = proposal;
       bytes += payload.length;
       if (bytes > maxBytes && payloads.length > 0) break;

@@ -320,7 +320,11 @@ describe('the outbox', () => {
     const store = new SlowStore();
     const { proposals, outcomes, add } = run(store);
     const failures: RaftError[] = [];
-    proposals.listener = { changed: () => undefined, failed: (error) => failures.push(error) };
+    proposals.listener = {
+      changed: () => undefined,
+      failed: (error) => failures.push(error),
+      storesCommit: () => true,
+    };
     add(1);
     proposals.flush();
     const lost = new RaftError('STORAGE_LOST', 'another tab has it');
