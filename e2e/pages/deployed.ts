@@ -78,6 +78,7 @@ const uses: Record<Exclude<keyof Counter, InternalMember>, (group: Counter) => u
   yieldToSurvivor: (group) => group.yieldToSurvivor(),
   dismissSplit: (group) => group.dismissSplit(),
   acceptReplay: (group) => group.acceptReplay(),
+  sendAnyway: (group) => group.sendAnyway(),
   size: (group) => group.size(),
   listCopies: (group) => group.listCopies(),
   history: async ({ history }) => Promise.all((await history.list()).map((entry) => history.read(entry))),

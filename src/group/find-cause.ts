@@ -118,6 +118,7 @@ export function groupCause(
     if (connectivity.needsServerLink) return connection ?? mismatch ?? { kind: 'not-admitted' };
     if (disks.available < disks.required) return mismatch ?? { kind: 'too-few-copies', ...disks };
     if (seal.needsOwner) return { kind: 'seal-waiting', reason: 'needs-owner' };
+    if (connectivity.earlierChange !== undefined) return connectivity.earlierChange;
     if (due.obstacle !== null) return { kind: 'due-waiting', reason: due.obstacle };
     return due.hasLongBacklog ? { kind: 'due-backlog' } : clockCause(replica);
   }

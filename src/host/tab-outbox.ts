@@ -2,9 +2,10 @@
 import type { GroupId } from '../ids.ts';
 import { bodyAt, isCommand, versionOf } from '../machine/log/log-command.ts';
 import { outboxStore } from '../storage/cross-tab-database.ts';
-import { loadFrom, type Storage } from '../storage/storage.ts';
+import { loadFrom, type Storage, type StoredProposal } from '../storage/storage.ts';
 import type { AnyMachine } from './feature.ts';
 import type { SharedStores, StoreLock } from './platform.ts';
+import { decodeContent } from '../machine/log/entries.ts';
 
 /** An outbox that one tab has locked for its exclusive use. */
 export interface TabOutbox {
@@ -28,7 +29,7 @@ export async function chooseOutbox(
   for (const number of left) {
     const outbox = await takeOutbox(stores, group, number);
     if (outbox === null) continue;
-    if (!needsOtherRelease(outbox, machine)) return outbox;
+    if (!needsOtherRelease(outbox.storage.outbox.commands, machine)) return outbox;
     releaseOutbox(outbox);
   }
   return keepsNew ? takeEmptyOutbox(stores, group) : null;
@@ -51,10 +52,17 @@ export async function takeEmptyOutbox(stores: SharedStores, group: GroupId): Pro
  * Returns whether an outbox has a command of a release that this code lacks, as after a rollback. Sending it would
  * only end it with an error, so it waits for the deployment that has this release again (C24).
  */
-export function needsOtherRelease({ storage }: TabOutbox, machine: AnyMachine): boolean {
-  return storage.outbox.commands.some(
+function needsOtherRelease(commands: readonly StoredProposal[], machine: AnyMachine): boolean {
+  return commands.some(
     ({ payload }) => isCommand(payload) && machine.canDecode?.(bodyAt(payload, 0), versionOf(payload)) === false,
   );
+}
+
+/** Returns whether an outbox has a command that `machine` cannot convert, which a tab with other code must send. */
+export function needsOtherCode(commands: readonly StoredProposal[], machine: AnyMachine): boolean {
+  const isNewer = (payload: Uint8Array): boolean =>
+    decodeContent(payload).kind !== 'minimum' && versionOf(payload) > machine.version;
+  return commands.some(({ payload }) => isNewer(payload)) || needsOtherRelease(commands, machine);
 }
 
 export function releaseOutbox({ storage, lock }: TabOutbox): void {

@@ -8,7 +8,7 @@ import type { GroupId } from '../ids.ts';
 import type { Database, GroupRecord, WholeLog } from './database.ts';
 import type { RecordReader } from './record-tables.ts';
 import type { SnapshotReader } from './new-member.ts';
-import type { StoredDigest } from './storage.ts';
+import type { OutboxContent, StoredDigest } from './storage.ts';
 import { StoredState } from './stored-state.ts';
 
 export interface SharedDatabase extends Database {
@@ -16,6 +16,8 @@ export interface SharedDatabase extends Database {
   committed(store: GroupId): Promise<CommittedState | null>;
   /** Returns the numbers of the group's per-tab outboxes that contain commands. */
   outboxes(group: GroupId): Promise<readonly number[]>;
+  /** Reads an outbox without fencing off the tab that writes it. @internal */
+  readOutbox(store: GroupId): Promise<OutboxContent>;
   /** Like `outboxes`, but includes the empty ones that a tab has opened. @internal */
   openedOutboxes?(group: GroupId): Promise<readonly number[]>;
   /** Returns a group's record without validating it. @internal */
@@ -69,4 +71,11 @@ export async function storedIn(records: RecordReader): Promise<WholeLog | null> 
     read: (offset, length) =>
       snapshot === null ? Promise.resolve(new Uint8Array(0)) : stored.snapshots.read(records, snapshot, offset, length),
   };
+}
+
+/** @throws RaftError STORAGE_CORRUPT, STORAGE_FAILED */
+export async function outboxIn(records: RecordReader): Promise<OutboxContent> {
+  const stored = new StoredState();
+  stored.load(await records.read(), Number.MAX_SAFE_INTEGER);
+  return stored.outbox.loaded;
 }

@@ -154,6 +154,8 @@ export interface GroupRecord {
   readonly replayedThrough?: number;
   /** Whether this host has created the group, and so becomes its owner if it gains roles (P58). @internal */
   readonly isCreator?: boolean;
+  /** No command waits for one that another tab has made up to this time, in Unix milliseconds (D22). @internal */
+  readonly overtakenThrough?: number;
   /** Whether the store's latest owner writes with `relaxed` durability. */
   readonly isRelaxed?: boolean;
   /** When this host last saw each of the other members. */

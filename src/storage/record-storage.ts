@@ -30,7 +30,7 @@ import { StoredState } from './stored-state.ts';
 import type { GroupId, HostId } from '../ids.ts';
 import type { HostKeys } from '../identity/host-keys.ts';
 import type { Database, GroupChange, GroupRecord, WholeLog } from './database.ts';
-import { committedIn, storedIn, type CommittedState } from './cross-tab-database.ts';
+import { committedIn, outboxIn, storedIn, type CommittedState } from './cross-tab-database.ts';
 
 type Done = (error: RaftError | null) => void;
 
@@ -378,6 +378,11 @@ export abstract class RecordDatabase implements Database {
   async committed(store: GroupId): Promise<CommittedState | null> {
     await this.flush(store);
     return committedIn(this.records(store));
+  }
+
+  /** @internal */
+  readOutbox(store: GroupId): Promise<OutboxContent> {
+    return outboxIn(this.records(store));
   }
 
   /** @internal */

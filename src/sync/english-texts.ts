@@ -288,6 +288,11 @@ function englishTexts(noun: string): AllTexts {
     joinWaits: `Waiting to join the other version of this ${noun}: somebody who has it must be online`,
     joinNeedsInvite: `The other version of this ${noun} does not let you in: ask somebody who has it for a new invite link, and open that here`,
     cancelJoin: 'Cancel joining',
+    sendAnyway: [
+      'Send anyway',
+      'Your earlier change stays in this browser, and will be saved after the later ones. It may then overwrite them, so check them afterwards.',
+      'Send',
+    ],
     copy: [
       `Copy to a new ${noun}`,
       `This ${noun} cannot be saved again. A copy has what you see here, including your unsaved changes, and a new link to share.`,

@@ -156,6 +156,9 @@ export function waysOut(context: SyncContext, updates: Updates): NoticeAction[] 
   } else if (hasSplitNotice(context) && group.yieldState === 'possible') {
     actions.push(context.action(texts.joinOther, () => group.yieldSide().then(reopen)));
   }
+  if (group.status().cause?.kind === 'earlier-change') {
+    actions.push(context.action(texts.sendAnyway, () => group.sendAnyway()));
+  }
   const question = recoveryQuestion(context);
   if (question !== null && host.mayRecover()) {
     actions.push(context.action(question, () => group.recover({ acceptDataLoss: true }).then(reopen), 'danger'));

@@ -89,6 +89,7 @@ test('the tables of fuzzed calls cover every function of flotilla/node and every
     'note',
     'notes',
     'onGroupUpdated',
+    'readOutbox',
     'removeStore',
     'replaceHostKey',
     'size',

@@ -39,6 +39,7 @@ export function ofGroup(group: List): Subject[] {
         cancelYield: { right: [], isAsync: true },
         yieldSide: { right: [], isAsync: true },
         acceptReplay: { right: [], isAsync: true },
+        sendAnyway: { right: [], isAsync: true },
         listCopies: { right: [], isAsync: true },
         log: { right: [3] },
         digest: { right: [] },

@@ -96,6 +96,10 @@ const table: { readonly [Of in Kind]: readonly Row<Of>[] } = {
   'too-few-copies': [[{ required: 2, available: 1 }, 'nothing', 'another device']],
   'seal-waiting': [[{ reason: 'needs-owner' }, 'nothing', 'an owner']],
   'due-waiting': [[{ reason: 'needs-owner' }, 'nothing', 'an owner']],
+  'earlier-change': [
+    [{ reason: 'other-tab' }, 'nothing', 'another tab'],
+    [{ reason: 'other-version' }, 'nothing', 'reload'],
+  ],
   'due-backlog': [[{}, 'nothing']],
   'clock-behind': [[{ until: 1 }, 'server']],
   stalled: keysOf(stalls).map((reason) => [{ reason }, stalls[reason]]),

@@ -43,7 +43,8 @@ const keys: Required<GroupKeys> = {
   isSpare: true,
 };
 // Only a database with kept rows needs `keepsFailures`: see test/sync/failure-keeper.long.test.ts.
-const full: Required<Omit<GroupRecord, 'keepsFailures'>> = {
+// Only one that tabs share needs `overtakenThrough`: see test/features/tabs/tab-order.long.test.ts.
+const full: Required<Omit<GroupRecord, 'keepsFailures' | 'overtakenThrough'>> = {
   ...record(group),
   spareStores: [otherGroup],
   erasure: {

@@ -7,11 +7,10 @@ import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
 import type { SharedStores } from '../../host/platform.ts';
-import { releaseOutbox, takeOutbox } from '../../host/tab-outbox.ts';
+import { needsOtherCode, releaseOutbox, takeOutbox } from '../../host/tab-outbox.ts';
 import { haveSameHost } from '../../ids.ts';
 import { derivedStore, Observable, type ReadableStore } from '../../observable.ts';
 import { outboxStore } from '../../storage/cross-tab-database.ts';
-import { needsOtherCode } from './orphaned-outboxes.ts';
 import type { TabFailover } from './tab-failover.ts';
 
 /** The pause between two counts while another tab is open, or has left commands. */
@@ -30,7 +29,7 @@ export class OtherOutboxes implements GroupFeature {
   readonly store: ReadableStore<number>;
   readonly #context: FeatureContext;
   readonly #stores: SharedStores;
-  readonly #failover: Pick<TabFailover, 'sendsOutbox'>;
+  readonly #failover: Pick<TabFailover, 'sendsOutbox' | 'order'>;
   readonly #total: Observable<number>;
   /** The number of commands in each outbox that another tab had at the last count. */
   #counts: readonly Count[] = [];
@@ -40,7 +39,7 @@ export class OtherOutboxes implements GroupFeature {
   #isCounting = false;
   #cancelPoll: (() => void) | null = null;
 
-  constructor(context: FeatureContext, stores: SharedStores, failover: Pick<TabFailover, 'sendsOutbox'>) {
+  constructor(context: FeatureContext, stores: SharedStores, failover: Pick<TabFailover, 'sendsOutbox' | 'order'>) {
     this.#context = context;
     this.#stores = stores;
     this.#failover = failover;
@@ -101,7 +100,9 @@ export class OtherOutboxes implements GroupFeature {
     const stranded = this.#stranded;
     try {
       const others = (await database.outboxes(record.group)).filter((outbox) => !this.#failover.sendsOutbox(outbox));
-      this.#counts = await Promise.all(others.map((outbox) => this.#countOne(outbox)));
+      const counts = await Promise.all(others.map((outbox) => this.#countOne(outbox)));
+      await this.#failover.order.read(new Map(counts.map(({ outbox, commands }) => [outbox, commands])));
+      this.#counts = counts;
     } catch {
       // The database could not be read. The last count stands until the next poll.
     }
@@ -126,7 +127,7 @@ export class OtherOutboxes implements GroupFeature {
     if (before.isStranded !== undefined || !this.#findsStranded) return before;
     const orphan = await takeOutbox(this.#stores, record.group, outbox);
     if (orphan === null) return before;
-    const isStranded = needsOtherCode(orphan, machine);
+    const isStranded = needsOtherCode(orphan.storage.outbox.commands, machine);
     releaseOutbox(orphan);
     return { outbox, commands, isStranded };
   }

@@ -114,8 +114,8 @@ test("a tab that takes over delivers a closed tab's outbox, but leaves that of a
   const scene = await start();
   const { tabs, browser, host, primary } = scene;
   const next = await tabs.outcome(browser.open(1).join(list, primary.invite));
-  await openWithOutbox(scene, 2);
-  const closing = await openWithOutbox(scene, 3);
+  const closing = await openWithOutbox(scene, 2);
+  await openWithOutbox(scene, 3);
   host.close();
   closing.close();
   await tabs.until(() => next.state.length > 1, 'the delivery', 50);

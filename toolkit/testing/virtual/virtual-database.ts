@@ -4,7 +4,7 @@ import type { GroupId } from '../../../src/ids.ts';
 import { type CommittedState, committedPart, outboxNumbers } from '../../../src/storage/cross-tab-database.ts';
 import type { HistoryStore } from '../../../src/storage/history-store.ts';
 import { MemoryDatabase, MemoryStores } from '../../../src/storage/memory.ts';
-import type { Storage } from '../../../src/storage/storage.ts';
+import type { OutboxContent, Storage } from '../../../src/storage/storage.ts';
 import { MemoryDisk } from '../../world/memory-disk.ts';
 import type { ProcessClock } from '../../world/process-clock.ts';
 import { type DiskFaults, healthyDisk, SimStorage } from '../../world/sim-storage.ts';
@@ -95,6 +95,10 @@ export class VirtualDatabase extends MemoryDatabase {
   override waiting(group: GroupId, store: GroupId): Promise<number> {
     const stores = [...this.#disks].filter(([name]) => name === store || name.startsWith(`${group}.`));
     return Promise.resolve(stores.reduce((sum, [, { outbox }]) => sum + outbox.content.commands.length, 0));
+  }
+
+  override readOutbox(store: GroupId): Promise<OutboxContent> {
+    return Promise.resolve(this.#diskOf(store).outbox.content);
   }
 
   override outboxes(group: GroupId): Promise<readonly number[]> {
