@@ -132,5 +132,12 @@ export class Auditor {
       if (seen.has(text) && written?.mayRepeat !== true) ledger.fail('applied twice', text);
       seen.add(text);
     }
+    const order = [...seen];
+    for (const { text, follows } of ledger.all.filter(({ text }) => seen.has(text))) {
+      const overtaken = order
+        .slice(order.indexOf(text))
+        .find((later) => follows.includes(later) && ledger.find(later)?.isResent === false);
+      if (overtaken !== undefined) ledger.fail('applied out of order', `${text} precedes ${overtaken}`);
+    }
   }
 }

@@ -21,6 +21,7 @@ export type FaultKind =
   | 'shown to another user'
   | 'sent as another user'
   | 'applied twice'
+  | 'applied out of order'
   | 'missing in the history';
 
 /** The tab in which a text is typed or sent. */
@@ -45,6 +46,10 @@ export interface Written {
   isDurable: boolean;
   /** Whether a user has sent it again although it may have been saved. */
   mayRepeat: boolean;
+  /** The texts that its tab showed as pending when she submitted it. */
+  follows: readonly string[];
+  /** Whether it has been sent by another step than its submission. */
+  isResent: boolean;
   /** Why its browser need not keep it any longer. */
   released: string | null;
 }
@@ -74,7 +79,14 @@ export class Ledger extends Journal<FaultKind> {
   add(tab: Writer, place: 'draft' | 'sending'): Written {
     const text = `<text ${this.#written.size + 1}>`;
     const user = tab.user ?? assert.fail('the tab has no user');
-    const rest = { senders: new Set([user]), isDurable: false, mayRepeat: false, released: null };
+    const rest = {
+      senders: new Set([user]),
+      isDurable: false,
+      mayRepeat: false,
+      follows: [],
+      isResent: false,
+      released: null,
+    };
     const written = { text, user, tab, place, at: this.now, ...rest };
     this.#written.set(text, written);
     return written;
@@ -88,6 +100,7 @@ export class Ledger extends Journal<FaultKind> {
   /** Notes that a user sends a text which was a draft, a kept change or a lost one. */
   sendAgain(written: Written, tab: Writer): void {
     written.place = 'sending';
+    written.isResent = true;
     if (tab.profile !== written.tab.profile) written.released ??= 'another browser has added it';
     for (const { texts } of this.erasures) texts.delete(written.text);
   }

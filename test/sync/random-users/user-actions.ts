@@ -29,6 +29,8 @@ export class UserActions {
     const { ledger } = this.#world;
     return tab.run(() => {
       const written = ledger.add(tab, 'sending');
+      written.follows =
+        tab.list?.group.pending.flatMap(({ command }) => (command.op === 'add' ? command.text : [])) ?? [];
       const { error, proposed } = tab.list?.sync.submit({ op: 'add', text: written.text }, { quiet: true }) ?? {};
       ledger.tell(`${tab.name} submits ${written.text}: ${error?.code ?? 'accepted'}`);
       const acknowledge = (): void => void (written.isDurable ||= tab.isAlive);
