@@ -10,20 +10,20 @@ const list = defineMachine({
 });
 
 test.each([
-  ['the primary tab', 4],
-  ['a secondary tab', 5],
-])('D21 an offline page has a change that was saved in %s just before a crash', async (_, author) => {
-  const cluster = await openCluster({ machine: list, members: 6, tabs: 2 });
+  ['the only tab', 1],
+  ['a secondary tab', 2],
+])('D21 an offline page has a change that was saved in %s just before a crash', async (_, count) => {
+  const cluster = await openCluster({ machine: list, members: 3 * count, tabs: count });
   onTestFinished(() => cluster.close());
-  const tabs = cluster.members.slice(4);
-  const tab = cluster.members[author] ?? expect.fail();
+  const tabs = cluster.members.slice(2 * count);
+  const tab = tabs.at(-1) ?? expect.fail();
   for (const afterMs of [0, 50, 120, 250, 500]) {
     await cluster.advance(20_000);
     const item = `after ${afterMs} ms`;
     await cluster.wait(trackSync(tab.group).submit(item).proposed ?? expect.fail());
     await cluster.advance(afterMs);
     await Promise.all(tabs.map((one) => one.crash()));
-    await cluster.partition(cluster.members.slice(0, 4), tabs);
+    await cluster.partition(cluster.members.slice(0, 2 * count), tabs);
     for (const one of tabs) await one.reopen();
     expect(tabs[0]?.group.optimistic.filter((one) => one === item)).toEqual([item]);
     await cluster.heal();

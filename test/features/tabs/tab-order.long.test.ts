@@ -42,6 +42,26 @@ test('D22 changes in open tabs commit in the order in which she has made them', 
   expect(saved()).toEqual(['0', '1', '2', '3', '4']);
 });
 
+test("D22 a command follows a closed tab's that it lists, also without a tracker", async () => {
+  const cluster = await openCluster({ machine: list, members: 4, tabs: 2, outbox: true });
+  onTestFinished(() => cluster.close());
+  const [colleague = expect.fail(), , stays = colleague, closes = colleague] = cluster.members;
+  await cluster.advance(5000);
+  await cluster.partition(cluster.members.slice(0, 2), [stays, closes]);
+  await cluster.advance(10_000);
+  const propose = ({ group }: Tab, item: string): void =>
+    void group.propose(item, { timeoutMs: Infinity }).catch(() => undefined);
+  propose(closes, 'early');
+  await cluster.advance(1000);
+  await closes.close();
+  await cluster.advance(5000);
+  expect(stays.group.optimistic).toEqual(['early']);
+  propose(stays, 'late');
+  await cluster.heal();
+  await cluster.advance(30_000);
+  expect(colleague.group.state).toEqual(['early', 'late']);
+});
+
 test('D22 a change in a frozen tab holds up later ones, until she sends them anyway', async () => {
   const { cluster, first, second, submit, cutOff, saved } = await meet();
   const outage = await cutOff();
