@@ -1,4 +1,6 @@
-/** After a sign-out, no address, tab or history entry opens the group. `back-forward-cache.spec.ts` has cached pages. */
+/**
+ * After a sign-out, no address, tab or history entry opens the group. `back-forward-cache.spec.ts` has cached pages.
+ */
 import type { Page } from 'playwright/test';
 import type { Group } from '../src/index.ts';
 import { expect, test } from './fixtures.ts';

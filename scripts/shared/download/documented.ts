@@ -7,12 +7,12 @@ import type { PageDownload, PageName } from './measure.ts';
 type Figures = Pick<PageDownload, 'requests' | 'kB' | 'rounds'>;
 
 export const documentedPages: Readonly<Record<PageName, Figures>> = {
-  'peer-to-peer': { requests: 5, kB: 302, rounds: 2 },
-  accounts: { requests: 11, kB: 376, rounds: 2 },
+  'peer-to-peer': { requests: 5, kB: 309, rounds: 2 },
+  accounts: { requests: 11, kB: 384, rounds: 2 },
 };
 
 /** `dist/flotilla.js`, after gzip. */
-export const documentedSingleFileKb = 486;
+export const documentedSingleFileKb = 497;
 
 /** All that a first visit to a project from the React template downloads, after gzip. */
-export const documentedTemplateKb = 493;
+export const documentedTemplateKb = 500;
