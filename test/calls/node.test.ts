@@ -91,6 +91,7 @@ test('the tables of fuzzed calls cover every function of flotilla/node and every
     'onGroupUpdated',
     'readOutbox',
     'removeStore',
+    'removeWithNotes',
     'replaceHostKey',
     'size',
     'storeIds',

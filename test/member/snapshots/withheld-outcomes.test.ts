@@ -28,7 +28,7 @@ function seenByNewcomer(outcome: unknown, { isSealed = true } = {}): unknown {
   const reader = new SectionReader();
   reader.add(data);
   newcomer.restore(reader.sections);
-  return newcomer.outcomeOf('user@0' as SessionId, 1)?.verdict ?? 'withheld';
+  return newcomer.outcomeOf('user@0' as SessionId, 1)?.verdict;
 }
 
 test.each([true, null, 127, '', undefined])('K24 the result %o has at most one byte, and stays', (result) => {
@@ -36,7 +36,7 @@ test.each([true, null, 127, '', undefined])('K24 the result %o has at most one b
 });
 
 test.each([128, 'a', 'a secret'])('K24 the result %o is withheld, but only in a fenced group', (result) => {
-  expect(seenByNewcomer(result)).toBe('withheld');
+  expect(seenByNewcomer(result)).toEqual({ kind: 'withheld' });
   expect(seenByNewcomer(result, { isSealed: false })).toEqual({ kind: 'applied', result });
 });
 
