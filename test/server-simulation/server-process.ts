@@ -2,7 +2,7 @@
 import { ArrivalQueue } from '../../src/server/hosting/connections/arrival-queue.ts';
 import type { LogOnlyGroup } from '../../src/server/hosting/groups/leadership.ts';
 import type { RestoreResult } from '../../src/server/hosting/procedures/restore.ts';
-import type { Readiness, ServerCore } from '../../src/server/hosting/server-core.ts';
+import type { ServerCore } from '../../src/server/hosting/server-core.ts';
 import type { ServerSettings } from '../../src/server/hosting/catalog/server-settings.ts';
 import { assembleServer, type ServerAssembly } from '../../src/server/assembly/assemble-server.ts';
 import { ExpiringWarnings } from '../../src/server/assembly/expiring-warnings.ts';
@@ -36,6 +36,7 @@ import type { LevelDisk } from '../../toolkit/world/level-disk.ts';
 import type { MemoryFiles } from './memory-files.ts';
 import type { SimProcess } from '../../toolkit/world/scheduler.ts';
 import type { TakeSocket } from './world/web-socket.ts';
+import type { Readiness } from '../../src/server/hosting/readiness.ts';
 
 export const serverUrl = 'wss://sync.example.org';
 /** A supervisor kills a process that has not exited so long after SIGTERM. */

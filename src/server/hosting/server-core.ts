@@ -25,7 +25,6 @@ import { finishKeyChange } from './procedures/key-change.ts';
 import { FeedReads } from './feeds/feed-reads.ts';
 import { GroupIndex } from './catalog/group-index.ts';
 import { type GroupQuota, GroupRegistration, type KeepRefusal } from './procedures/group-registration.ts';
-import type { ProblemCause } from './groups/hosted-group.ts';
 import { HostedGroups } from './groups/hosted-groups.ts';
 import { inferOwner } from './groups/inferred-owner.ts';
 import { LoadLimit } from './groups/load-limit.ts';
@@ -39,6 +38,7 @@ import { adoptHostKey, backedUpServerKey, storedServerKey, storeServerKey } from
 import type { ServerDeps } from './groups/server-deps.ts';
 import { messageOf, type ServerSettings, suggestCommand } from './catalog/server-settings.ts';
 import { ServerTopics } from './connections/server-topics.ts';
+import type { Readiness } from './readiness.ts';
 
 export interface ServerPlatform {
   readonly clock: Clock;
@@ -59,20 +59,6 @@ export interface ServerPlatform {
   readonly arrivals?: ArrivalQueue | undefined;
   /** Rejects if another process has taken over the database. Omitted if none can. */
   readonly checkClaim?: (() => Promise<void>) | undefined;
-}
-
-/** What `/readyz` counts: groups with a problem, feeds that lag, and namespaces whose `onOpen` throws. */
-export type ReadinessCause = ProblemCause | 'feed-behind' | 'on-open-failed';
-
-/** The status of `/readyz` for one namespace, with its causes. */
-export interface Readiness {
-  readonly status: 'ok' | 'not-storing' | 'needs-restore' | 'group-failed' | 'no-majority' | 'feed-behind';
-  /** The number of hosted groups. `open` is the number that are currently loaded. */
-  readonly groups: number;
-  readonly open: number;
-  readonly withoutMajority: number;
-  /** How often each problem occurs; omitted if there are none. */
-  readonly problems?: Partial<Record<ReadinessCause, number>>;
 }
 
 /** The problems that make `/readyz` fail. Others are excluded because any client can cause them in its own group. */

@@ -12,7 +12,7 @@ import type { ArrivalQueue } from '../hosting/connections/arrival-queue.ts';
 import type { GroupQuota } from '../hosting/procedures/group-registration.ts';
 import type { LoadLimit } from '../hosting/groups/load-limit.ts';
 import { laggingMs } from '../hosting/feeds/feed-backlog.ts';
-import { type Readiness, ServerCore } from '../hosting/server-core.ts';
+import { ServerCore } from '../hosting/server-core.ts';
 import type { ServerFiles } from '../hosting/catalog/server-files.ts';
 import { messageOf, type ServerSettings } from '../hosting/catalog/server-settings.ts';
 import { backupFolderOf } from './backup-layout.ts';
@@ -24,6 +24,7 @@ import type { Claim } from './namespace-store.ts';
 import { pathOfNamespace } from './namespaces.ts';
 import { problemLog, type ServerLog } from './problem-log.ts';
 import { loggerOfNamespace } from './server-logger.ts';
+import type { Readiness } from '../hosting/readiness.ts';
 
 /** What all namespaces of a server share. */
 export interface NamespaceServerInit {

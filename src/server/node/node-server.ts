@@ -24,13 +24,7 @@ import type { FlotillaServer } from '../flotilla-server.ts';
 import { ExpiringWarnings } from '../assembly/expiring-warnings.ts';
 import { HttpRouter } from './http/http-router.ts';
 import { intercept } from './http/intercept.ts';
-import {
-  type Monitored,
-  monitoringPages,
-  renderMetrics,
-  reportReadiness,
-  type ServerReadiness,
-} from './http/monitoring.ts';
+import { type Monitored, monitoringPages, renderMetrics, reportReadiness } from './http/monitoring.ts';
 import { PeerRoutes } from './http/peer-routes.ts';
 import { HttpPeerTransport, peerPath } from './http/peer-transport.ts';
 import { processAddressOf } from './http/process-address.ts';
@@ -53,6 +47,7 @@ import { idleMs, ProcessorLoad } from './processor-load.ts';
 import type { ServerOptions } from '../server-options.ts';
 import type { ServerUrl } from './server-url.ts';
 import { type Authorize, PageAccess } from '../namespaces/page-access.ts';
+import type { ServerReadiness } from '../hosting/readiness.ts';
 
 export interface NodeServerInit {
   readonly url: ServerUrl;

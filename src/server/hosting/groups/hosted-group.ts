@@ -17,17 +17,7 @@ import { listDevices } from './mismatch-log.ts';
 import type { SizeLimit } from './size-limit.ts';
 import type { SnapshotIntake } from './snapshot-intake.ts';
 import { tableOf } from '../../../features/access-control/member/access-policy.ts';
-
-/** Why a group cannot commit on this server. `/readyz` counts the groups by cause. */
-export type ProblemCause =
-  | 'no-majority'
-  | 'needs-restore'
-  | 'group-failed'
-  /** The browser that registered the group has not supplied its log up to a configuration. */
-  | 'no-data'
-  /** The group is in a backend's namespace, which leads to another group. */
-  | 'surplus-group'
-  | 'too-large';
+import type { ProblemCause } from '../readiness.ts';
 
 export interface GroupProblem {
   readonly cause: ProblemCause;

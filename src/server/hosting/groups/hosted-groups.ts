@@ -9,9 +9,10 @@ import type { LogOnlyGroup } from './leadership.ts';
 import { type GroupInvite, GroupLoader } from './group-loader.ts';
 import { GroupSlot, noEntry, retryMs } from './group-slot.ts';
 import { GroupUpkeep, type Pin } from './group-upkeep.ts';
-import type { GroupProblem, HostedGroup, ProblemCause } from './hosted-group.ts';
+import type { GroupProblem, HostedGroup } from './hosted-group.ts';
 import { HostingContext, type HostingDeps } from './hosting-context.ts';
 import { MemoryBudget, type Unloader } from './memory-budget.ts';
+import type { ProblemCause } from '../readiness.ts';
 
 const tickMs = 1000;
 

@@ -3,8 +3,8 @@ import { isOnlyVoter } from '../../../core/configuration.ts';
 import { isPair } from '../../../core/two-voters.ts';
 import type { GroupReplica } from '../../../host/group-replica.ts';
 import type { GroupId } from '../../../ids.ts';
-import type { ProblemCause } from '../../hosting/groups/hosted-group.ts';
 import type { ServerCore } from '../../hosting/server-core.ts';
+import type { ProblemCause } from '../../hosting/readiness.ts';
 
 /** The problems that last until a browser arrives or writes, or the operator acts. Each of those wakes the server. */
 const lastingProblems: readonly string[] = [

@@ -5,11 +5,12 @@
 import type { ServerResponse } from 'node:http';
 import type { SignalingEndpoint } from '../../../../signaling-server/endpoint.ts';
 import { unlessAborted } from '../../../group/calls.ts';
-import { type Readiness, type ReadinessCause, readinessOrder } from '../../hosting/server-core.ts';
+import { readinessOrder } from '../../hosting/server-core.ts';
 import type { NamespaceRegistry } from '../../namespaces/namespace-registry.ts';
 import type { NamespaceSweep } from '../../namespaces/namespace-sweep.ts';
 import type { ProcessorLoad } from '../processor-load.ts';
 import type { SocketForwarder } from './socket-forwarder.ts';
+import type { Readiness, ReadinessCause, ServerReadiness } from '../../hosting/readiness.ts';
 
 export interface Monitored {
   readonly namespaces: NamespaceRegistry;
@@ -55,11 +56,6 @@ async function readinessOf({ namespaces, sweep }: Monitored): Promise<Readiness>
     withoutMajority: problems['no-majority'] ?? 0,
     ...(Object.keys(problems).length > 0 && { problems }),
   };
-}
-
-/** The status of `/readyz`, with its causes. */
-export interface ServerReadiness extends Omit<Readiness, 'status'> {
-  readonly status: Readiness['status'] | 'closing';
 }
 
 export async function reportReadiness(server: Monitored): Promise<ServerReadiness> {
