@@ -47,7 +47,7 @@ function roomModule(): string {
   if (!block.includes(address))
     throw new Error('docs/guides/rooms.md has no example of a room with a signaling server');
   const [imports = '', ...lines] = block.replace(address, 'signaling').split('\n');
-  return `${imports}\nexport default async (machine, signaling) => {\n${lines.join('\n')}\nreturn group;\n};`;
+  return `${imports}\nexport default async (machine, signaling, isHost) => {\n${lines.join('\n')}\nreturn isHost ? createRoom() : joinRoom();\n};`;
 }
 
 const boundComponent = (language: string): string =>

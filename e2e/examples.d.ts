@@ -13,7 +13,7 @@ declare module 'virtual:readme/room.js' {
     propose(command: string): Promise<number>;
   }
 
-  export default function enter(machine: object, signaling: string | undefined): Promise<Counter>;
+  export default function enter(machine: object, signaling: string | undefined, isHost: boolean): Promise<Counter>;
 }
 
 declare module 'virtual:released/*' {

@@ -23,7 +23,7 @@ for (const [kind, hasServer] of [
     const address = `${harness}room.html${hasServer ? `?signaling=${encodeURIComponent(signaling.url)}` : ''}`;
     const pages = [await browserContext.newPage(), await browserContext.newPage(), await browserContext.newPage()];
     const count = (page: Page) => page.locator('output');
-    await Promise.all(pages.map((page) => page.goto(address)));
+    await Promise.all(pages.map((page, i) => page.goto(i === 0 ? `${address}#host` : address)));
     for (const page of pages) await expect(count(page)).toHaveText('0');
     for (const page of pages) await page.locator('button').click();
     for (const page of pages) await expect(count(page)).toHaveText('3');

@@ -8,7 +8,7 @@ const machine = defineMachine({
   apply: (count: number, _command: unknown) => ({ state: count + 1, result: count + 1 }),
 });
 
-const signaling = new URLSearchParams(location.search).get('signaling');
-const group = await enter(machine, signaling ?? undefined);
+const query = new URLSearchParams(location.search);
+const group = await enter(machine, query.get('signaling') ?? undefined, location.hash === '#host');
 group.subscribe((count) => document.querySelector('output')?.replaceChildren(String(count)));
 document.querySelector('button')?.addEventListener('click', () => void group.propose('+1'));
