@@ -180,7 +180,8 @@ export class Replacements implements GroupFeature {
     const protections = this.#tell((feature) => feature.onStateGivenUp?.(replica));
     const index = indexOfOwnResult(key);
     // The copy comes first, so that every tab which learns of the replacement finds it.
-    if (index !== null && (await this.#mustCopy(replica, key))) await this.#copy((feature) => feature.onResultsLost?.(replica, index));
+    if (index !== null && (await this.#mustCopy(replica, key)))
+      await this.#copy((feature) => feature.onResultsLost?.(replica, index));
     const isKnown = this.#latest('lastDivergence')?.key === key;
     const saved = this.#save({
       ...(!isKnown && { lastDivergence: { key, at: this.#now } }),

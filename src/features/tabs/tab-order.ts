@@ -155,8 +155,8 @@ export class TabOrder implements GroupFeature {
 
   /** The earliest command for which a queue of this tab waits. */
   get #awaited(): Earliest | undefined {
-    const awaited = [...this.#senders].flatMap(
-      ([{ isHeldUp }, outbox]) => (isHeldUp && this.#earliest(outbox())) || [],
+    const awaited = [...this.#senders].flatMap(([{ isHeldUp }, outbox]) =>
+      isHeldUp ? (this.#earliest(outbox()) ?? []) : [],
     );
     return awaited.toSorted((one, other) => one.time - other.time)[0];
   }

@@ -129,7 +129,7 @@ test.each(Array.from({ length: Number(SEEDS) }, (_, i) => Number(FIRST_SEED) + i
     await cutOff();
     for (let step = 0; step < 40; step++) {
       const tab = dice.pick(tabs) ?? first;
-      const pauseMs = dice.pick([20, 200, 1500, 3000]) ?? 0;
+      const pauseMs = dice.pick([20, 200, 1500, 3000]);
       if (!tab.isOpen) await tab.reopen();
       else if (dice.chance(0.6)) {
         const shown = tab.group.pending.map(({ command }) => command);
