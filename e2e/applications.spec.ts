@@ -104,6 +104,37 @@ test('two tabs of one user share a board, and a card added offline is sent after
   await expect(syncStatus(next)).toContainText('All changes are saved');
 });
 
+test('a card waits for an earlier one in a paused tab, until the user sends it anyway @long', async ({
+  cluster,
+  demo,
+}) => {
+  const { members: users } = await cluster(threeAt(`${demo}board/`));
+  const [{ page: first }, ...friends] = users;
+  const second = await first.context().newPage();
+  await second.goto(first.url());
+  const toDo = (page: Page): Locator => page.getByRole('region', { name: 'To do' });
+  await addCard(second, 'Buy paint');
+  for (const page of pagesOf(users)) await expect(toDo(page)).toContainText('Buy paint');
+
+  await Promise.all(friends.map((friend) => friend.crash()));
+  await expect(second.getByLabel('Connection')).toContainText('Waiting');
+  await addCard(second, 'Repair the net');
+  await expect(syncStatus(first)).toContainText('1 unsaved change in another tab');
+  const debug = await second.context().newCDPSession(second);
+  await debug.send('Debugger.enable');
+  await debug.send('Debugger.pause');
+  await addCard(first, 'Mow the lawn');
+  await Promise.all(friends.map((friend) => friend.reopen()));
+  await expect(syncStatus(first)).toContainText('an earlier change in another tab', { timeout: 30_000 });
+  for (const { page } of friends) await expect(toDo(page)).not.toContainText('Mow the lawn');
+
+  await first.getByRole('button', { name: 'Send anyway' }).click();
+  await first.getByRole('button', { name: 'Send', exact: true }).click();
+  for (const { page } of friends) await expect(toDo(page)).toContainText('Mow the lawn');
+  await debug.detach();
+  for (const page of pagesOf(users)) await expect(toDo(page).getByText('Repair the net')).toHaveCount(1);
+});
+
 test('a card added or moved in one tab appears in all tabs, and offline changes survive a reload @long', async ({
   cluster,
   demo,

@@ -303,7 +303,12 @@ async function rollBackWithOutbox(tabs: number) {
   await cluster.advance(1000);
   await page.reload({ machine: root });
   await cut.undo();
-  await cluster.wait(page.group.propose('meanwhile', { timeoutMs: 60_000 }));
+  const meanwhile = page.group.propose('meanwhile', { timeoutMs: 60_000 });
+  await cluster.advance(20_000);
+  // D22: it waits for the earlier command, where that stays in another outbox.
+  expect(page.group.status().cause).toEqual(tabs > 1 ? { kind: 'earlier-change', reason: 'other-version' } : undefined);
+  await cluster.wait(page.group.sendAnyway());
+  await cluster.wait(meanwhile);
   await cluster.advance(60_000);
   return { cluster, first, page, merged };
 }
