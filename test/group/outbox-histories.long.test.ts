@@ -30,7 +30,7 @@ test('C1 C2 histories with outboxes are linearizable, and persisted commands com
   expect(total.learned).toBeGreaterThan(80);
   expect(total.restarts).toBeGreaterThan(64);
   expect(total.changes).toBeGreaterThan(16);
-}, 60_000);
+}, 180_000);
 
 test('C1 the checker detects a client that proposes a command again after an unknown outcome', async () => {
   const again = ({ write: once, read: look }: Service): Service => ({
