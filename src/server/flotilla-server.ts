@@ -9,7 +9,7 @@ import type { DisconnectOptions } from './namespaces/account.ts';
 import type { DeleteResult } from './namespaces/delete-call.ts';
 import type { DeleteOptions, ServerGroupInfo, ServerRecoverOptions, RestoreOptions } from './namespaces/operations.ts';
 import type { FeedChange, ChangesOptions, FeedOptions } from './backend/feed/feed-options.ts';
-import type { ServerReadiness } from './hosting/readiness.ts';
+import type { ServerReadiness } from './hosting/groups/readiness.ts';
 
 /** A server that connects pages and hosts their groups, inside your own HTTP server. Returned by `createServer`. */
 export interface FlotillaServer extends AsyncDisposable {

@@ -20,7 +20,7 @@ export { getServer } from './node/open-servers.ts';
 export { notNow } from './namespaces/not-now.ts';
 export type { PostgresOption, PostgresOptions, PostgresPool } from './stores/postgres/postgres-option.ts';
 export type { FlotillaServer };
-export type { ServerReadiness } from './hosting/readiness.ts';
+export type { ServerReadiness } from './hosting/groups/readiness.ts';
 export type { RestoreResult } from './hosting/procedures/restore.ts';
 export type { DeleteResult } from './namespaces/delete-call.ts';
 export type { DeleteOptions, ServerGroupInfo, ServerRecoverOptions, RestoreOptions } from './namespaces/operations.ts';

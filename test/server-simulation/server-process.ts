@@ -36,7 +36,7 @@ import type { LevelDisk } from '../../toolkit/world/level-disk.ts';
 import type { MemoryFiles } from './memory-files.ts';
 import type { SimProcess } from '../../toolkit/world/scheduler.ts';
 import type { TakeSocket } from './world/web-socket.ts';
-import type { Readiness } from '../../src/server/hosting/readiness.ts';
+import type { Readiness } from '../../src/server/hosting/groups/readiness.ts';
 
 export const serverUrl = 'wss://sync.example.org';
 /** A supervisor kills a process that has not exited so long after SIGTERM. */

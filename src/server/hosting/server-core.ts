@@ -38,7 +38,7 @@ import { adoptHostKey, backedUpServerKey, storedServerKey, storeServerKey } from
 import type { ServerDeps } from './groups/server-deps.ts';
 import { messageOf, type ServerSettings, suggestCommand } from './catalog/server-settings.ts';
 import { ServerTopics } from './connections/server-topics.ts';
-import type { Readiness } from './readiness.ts';
+import type { Readiness } from './groups/readiness.ts';
 
 export interface ServerPlatform {
   readonly clock: Clock;

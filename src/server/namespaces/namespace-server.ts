@@ -24,7 +24,7 @@ import type { Claim } from './namespace-store.ts';
 import { pathOfNamespace } from './namespaces.ts';
 import { problemLog, type ServerLog } from './problem-log.ts';
 import { loggerOfNamespace } from './server-logger.ts';
-import type { Readiness } from '../hosting/readiness.ts';
+import type { Readiness } from '../hosting/groups/readiness.ts';
 
 /** What all namespaces of a server share. */
 export interface NamespaceServerInit {

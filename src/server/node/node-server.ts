@@ -47,7 +47,7 @@ import { idleMs, ProcessorLoad } from './processor-load.ts';
 import type { ServerOptions } from '../server-options.ts';
 import type { ServerUrl } from './server-url.ts';
 import { type Authorize, PageAccess } from '../namespaces/page-access.ts';
-import type { ServerReadiness } from '../hosting/readiness.ts';
+import type { ServerReadiness } from '../hosting/groups/readiness.ts';
 
 export interface NodeServerInit {
   readonly url: ServerUrl;

@@ -17,7 +17,7 @@ import { listDevices } from './mismatch-log.ts';
 import type { SizeLimit } from './size-limit.ts';
 import type { SnapshotIntake } from './snapshot-intake.ts';
 import { tableOf } from '../../../features/access-control/member/access-policy.ts';
-import type { ProblemCause } from '../readiness.ts';
+import type { ProblemCause } from './readiness.ts';
 
 export interface GroupProblem {
   readonly cause: ProblemCause;

@@ -12,7 +12,7 @@ import { GroupUpkeep, type Pin } from './group-upkeep.ts';
 import type { GroupProblem, HostedGroup } from './hosted-group.ts';
 import { HostingContext, type HostingDeps } from './hosting-context.ts';
 import { MemoryBudget, type Unloader } from './memory-budget.ts';
-import type { ProblemCause } from '../readiness.ts';
+import type { ProblemCause } from './readiness.ts';
 
 const tickMs = 1000;
 

@@ -4,7 +4,7 @@ import { isPair } from '../../../core/two-voters.ts';
 import type { GroupReplica } from '../../../host/group-replica.ts';
 import type { GroupId } from '../../../ids.ts';
 import type { ServerCore } from '../../hosting/server-core.ts';
-import type { ProblemCause } from '../../hosting/readiness.ts';
+import type { ProblemCause } from '../../hosting/groups/readiness.ts';
 
 /** The problems that last until a browser arrives or writes, or the operator acts. Each of those wakes the server. */
 const lastingProblems: readonly string[] = [

@@ -10,7 +10,7 @@ import type { NamespaceRegistry } from '../../namespaces/namespace-registry.ts';
 import type { NamespaceSweep } from '../../namespaces/namespace-sweep.ts';
 import type { ProcessorLoad } from '../processor-load.ts';
 import type { SocketForwarder } from './socket-forwarder.ts';
-import type { Readiness, ReadinessCause, ServerReadiness } from '../../hosting/readiness.ts';
+import type { Readiness, ReadinessCause, ServerReadiness } from '../../hosting/groups/readiness.ts';
 
 export interface Monitored {
   readonly namespaces: NamespaceRegistry;
