@@ -3,7 +3,7 @@
  * another tab, in a cached or discarded page, or in a history entry, which no script can reach until it is current.
  *
  * A tab therefore notes which sign-out was the latest when an invite arrived. If a later one covers the group, the
- * invite is removed whenever it shows up again, unless a user has followed or pasted its link anew.
+ * invite is removed whenever it shows up again, unless a user has followed or pasted its link again.
  */
 import { signedOut } from '../host/group-identity.ts';
 import { covers, type SignOutTarget } from '../host/signing-out.ts';

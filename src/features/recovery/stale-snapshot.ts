@@ -33,7 +33,7 @@ export function staleSnapshot(context: FeatureContext): GroupFeature {
       if (visible.isCopy) stale ??= snapshotOf(visible);
       if (stale === null || raft.appliedIndex < stale.snapshot.index) return;
       supplied.add(networked);
-      // Without the snapshot, the member goes on waiting for another one.
+      // Without the snapshot, the member keeps waiting for another one.
       void supply(stale, networked).catch(() => undefined);
       if (!networked.isSecondary) stale = null;
     },

@@ -169,7 +169,7 @@ export class TabOrder implements GroupFeature {
     if (this.#wait?.time !== time) this.#wait = { time, since: clock.now(), pauseMs: pauseMs.first };
     const wait = this.#wait;
     const readAgain = async (): Promise<void> => {
-      // After a failed read, the command goes on waiting, and asks again.
+      // After a failed read, the command keeps waiting, and asks again.
       await this.read().catch(() => undefined);
       this.#cancelRead = null;
       if (replicas.isStopped()) return;
