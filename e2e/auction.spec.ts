@@ -1,4 +1,4 @@
-/** Follows docs/full-stack.md in an empty folder, and runs the auction in Node, under workerd and in Vite. */
+/** Follows docs/server/full-stack.md in an empty folder, and runs the auction in Node, under workerd and in Vite. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

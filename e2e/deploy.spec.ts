@@ -1,6 +1,6 @@
 /**
- * The configurations in docs/self-hosting.md work as printed, apart from addresses, ports and directories: the server
- * runs with the options of its systemd unit, behind each proxy.
+ * The configurations in docs/server/self-hosting.md work as printed, apart from addresses, ports and directories: the
+ * server runs with the options of its systemd unit, behind each proxy.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,10 +15,10 @@ import { serve, through } from './served.ts';
 
 test.use({ launchOptions: { executablePath: ensureChromium(), args: ['--ignore-certificate-errors'] } });
 
-/** Returns the text in docs/self-hosting.md that matches the first capture group of `expression`. */
+/** Returns the text in docs/server/self-hosting.md that matches the first capture group of `expression`. */
 function printed(expression: RegExp): string {
-  const [, part] = expression.exec(readFileSync(at('docs/self-hosting.md'), 'utf8')) ?? [];
-  if (part === undefined) throw new Error(`docs/self-hosting.md has nothing like ${expression}`);
+  const [, part] = expression.exec(readFileSync(at('docs/server/self-hosting.md'), 'utf8')) ?? [];
+  if (part === undefined) throw new Error(`docs/server/self-hosting.md has nothing like ${expression}`);
   return part;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Follows "Before you publish" of docs/existing-project.md in the projects that create-vite generates, with the code
- * blocks of the guides as they are printed. The projects use their own compilers and settings.
+ * Follows "Before you publish" of docs/guides/existing-project.md in the projects that create-vite generates, with the
+ * code blocks of the guides as they are printed. The projects use their own compilers and settings.
  */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -52,7 +52,7 @@ async function followList(framework: string): Promise<void> {
   const packed = await run('npm pack --silent', at(''));
   await run(`npm install -E ./${packed} zod classic-level`);
   for (const file of ['rules.ts', 'options.ts', `App.${framework}`]) write(`src/${file}`, blockWith(guide, ` ${file}`));
-  const plugins = blockWith('docs/existing-project.md', 'offline(');
+  const plugins = blockWith('docs/guides/existing-project.md', 'offline(');
   write('vite.config.ts', plugins + read('vite.config.ts').replace('plugins: [', '$&...plugins, '));
   for (const file of ['worker.js', 'wrangler.json']) {
     cpSync(join(folder, 'node_modules/flotilla/examples/board', file), join(folder, file));

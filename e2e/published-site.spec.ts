@@ -138,7 +138,7 @@ test('the published documentation loads, although Cloudflare removes `.html` fro
     await expect(page.getByRole('switch', { name: 'Switch to' })).toBeVisible();
     await expect(page.getByRole('heading', { level: 1 })).toHaveText(heading);
   };
-  await open('docs/teaching.html#publish-the-site', 200, /Teaching Raft/);
+  await open('docs/teaching/visualizer.html#publish-the-site', 200, /Teaching Raft/);
   await expect(page.locator('#publish-the-site')).toBeInViewport();
   await open('docs/guides/signaling-worker', 200, /Signaling on Cloudflare/);
   // This page has the name of a folder.

@@ -8,7 +8,7 @@ import { blockOf } from './example.ts';
 
 /** Only navigation timing is scrubbed, so that the reports also show whether the address itself is clean. */
 const monitoring = (collector: string): string => `
-  ${blockOf('docs/security.md', 'ts')}
+  ${blockOf('docs/guides/security.md', 'ts')}
   const report = (send, data) => send('${collector}', { method: 'POST', mode: 'no-cors', body: JSON.stringify(data) });
   report(fetch, { view: location.href });
   report(scrubbedFetch, performance.getEntriesByType('navigation'));

@@ -104,7 +104,7 @@ test('the demo pages of the site contact no outside host @long', async ({ browse
 /** One page of each kind. */
 const pageKinds = [
   'index',
-  'teaching',
+  'teaching/visualizer',
   'guides/react',
   'errors',
   'examples/one-tab',
@@ -130,7 +130,7 @@ test('the documentation has no accessibility violations in light or dark mode @l
     expect.soft(await accessibilityViolations(page), name).toEqual([]);
   }
 
-  await page.goto(`${site}docs/concepts.html`);
+  await page.goto(`${site}docs/guides/concepts.html`);
   await page.getByRole('button', { name: 'Search' }).click();
   await page.getByRole('searchbox').fill('snapshot');
   await expect(page.getByRole('option').first()).toBeVisible();

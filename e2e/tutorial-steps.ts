@@ -1,7 +1,7 @@
 /**
- * Performs the code blocks of docs/tutorial.md and docs/signaling.md. Only what lies outside this machine is replaced:
- * ports, domains, the system's folders, the certificate authority, the service manager, GitHub by a local repository,
- * and the upload to Cloudflare by a dry run.
+ * Performs the code blocks of docs/guides/tutorial.md and docs/server/signaling.md. Only what lies outside this machine
+ * is replaced: ports, domains, the system's folders, the certificate authority, the service manager, GitHub by a local
+ * repository, and the upload to Cloudflare by a dry run.
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -34,7 +34,7 @@ const isListening = (port: number): Promise<boolean> =>
   });
 
 function tutorialSections(first: number, last: number): string {
-  const sections = readFileSync(at('docs/tutorial.md'), 'utf8').split(/^## /m);
+  const sections = readFileSync(at('docs/guides/tutorial.md'), 'utf8').split(/^## /m);
   return sections.slice(first, last + 1).join('');
 }
 
@@ -134,7 +134,7 @@ export class TutorialSteps {
   }
 
   async deployOnOwnMachine(): Promise<void> {
-    const sections = readFileSync(at('docs/signaling.md'), 'utf8').split(/^## /m);
+    const sections = readFileSync(at('docs/server/signaling.md'), 'utf8').split(/^## /m);
     await this.#perform(sections.find((section) => section.startsWith('Deploy on your own machine')) ?? '');
     await this.#startServices();
   }

@@ -379,7 +379,7 @@ test('the template of the signaling Worker shares its counter at a route @long',
 });
 
 test("the commands of the signaling server's Dockerfile start it on the port in PORT @long", async ({ steps }) => {
-  const page = readFileSync(at('docs/signaling.md'), 'utf8');
+  const page = readFileSync(at('docs/server/signaling.md'), 'utf8');
   const [, install = 'false', command = 'false'] = /^RUN (.*?)\n.*?^CMD (.*?)```/ms.exec(page) ?? [];
   const port = steps.ports.signaling;
   steps.run(`${install} --prefix .`);

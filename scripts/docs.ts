@@ -10,7 +10,7 @@ import { at } from './shared/pages.ts';
 import { pathsBelow } from './shared/paths-below.ts';
 
 const description = `Builds the site into dist/site, for any folder of any web server: the pages of demo/, and in docs/ the documentation.
-Fails when a link leads to nothing. docs/teaching.md lists the environment variables for a published site.`;
+Fails when a link leads to nothing. docs/teaching/visualizer.md lists the environment variables for a published site.`;
 
 const { worker: isForWorker = false } = command('npm run docs --', description)
   .option('--worker', 'build it for the Worker of npm run deploy instead, into dist/deploy/site')

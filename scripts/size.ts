@@ -1,7 +1,7 @@
 /**
  * `npm run check:size`: measures what a browser downloads, and fails if a figure differs from the documented one by
  * more than 2%. This is an alarm, not a budget. If a feature needs the bytes, update shared/download/documented.ts,
- * README.md and docs/performance.md.
+ * README.md and docs/guides/performance.md.
  */
 import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';

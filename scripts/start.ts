@@ -209,10 +209,10 @@ console.log(`
     signaling   ${own.replace('http', 'ws')}${signalingPath.slice(1)}
 `);
 if (tunnel !== null) {
-  console.log(`  Public address: ${tunnel}\n  The tunnel must forward to ${own} (see docs/teaching.md)\n`);
+  console.log(`  Public address: ${tunnel}\n  The tunnel must forward to ${own} (see docs/teaching/visualizer.md)\n`);
 } else if (likeliest !== undefined) {
   const more = others.length > 0 ? `, or ${others.join(', ')}` : '';
-  console.log(`  On your network: ${likeliest}${more}\n  ${forPhones} See docs/teaching.md\n`);
+  console.log(`  On your network: ${likeliest}${more}\n  ${forPhones} See docs/teaching/visualizer.md\n`);
 } else if (host !== null) {
   console.log('  This computer is not connected to a network, so other devices cannot reach it.\n');
 }

@@ -15,9 +15,9 @@ const wideComment = /^(?=.{121})[ \t]*(?:\/\/|\/?\*).*/gmu;
 
 /** The pages that build an example, and name files relative to its folder. */
 const projects: Readonly<Record<string, string>> = {
-  'docs/existing-project.md': 'templates/shared',
-  'docs/full-stack.md': 'examples/auction',
-  'docs/getting-started.md': 'templates/shared',
+  'docs/guides/existing-project.md': 'templates/shared',
+  'docs/server/full-stack.md': 'examples/auction',
+  'docs/guides/getting-started.md': 'templates/shared',
   'docs/guides/migrations.md': 'examples/board',
   'docs/guides/releases.md': 'examples/board',
   'docs/guides/vite.md': 'examples/board',

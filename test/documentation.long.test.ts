@@ -117,7 +117,7 @@ const pages = ['.', 'docs', 'examples', 'templates']
   )
   .filter((path) => path.endsWith('.md') && !path.includes('node_modules'))
   // Its blocks form one project, which e2e/auction.spec.ts type-checks and runs.
-  .filter((path) => path !== 'docs/full-stack.md');
+  .filter((path) => path !== 'docs/server/full-stack.md');
 
 const blocks: readonly Block[] = pages.flatMap((page) => {
   const text = readFileSync(page, 'utf8');
@@ -179,17 +179,17 @@ test('every TypeScript code block in the documentation compiles', () => {
 
 test('JavaScript, HTML and framework code blocks appear only on the pages that browser tests cover', () => {
   const others = blocks.filter(({ language }) => ['js', 'jsx', 'html', 'svelte', 'vue'].includes(language));
-  // e2e/example.ts and tutorial.spec.ts run these blocks; docs/teaching.md has only an iframe tag. Examples have their
-  // own tests.
+  // e2e/example.ts and tutorial.spec.ts run these blocks; docs/teaching/visualizer.md has only an iframe tag. Examples
+  // have their own tests.
   const known = [
     './README.md',
     'docs/guides/rooms.md',
     'docs/guides/routing.md',
-    'docs/guides/three-servers.md', // run by three-servers.real.test.ts
+    'docs/guides/tutorial.md',
     'docs/guides/vite.md',
     'docs/guides/vue-and-svelte.md',
-    'docs/teaching.md',
-    'docs/tutorial.md',
+    'docs/raft/three-servers.md', // run by three-servers.real.test.ts
+    'docs/teaching/visualizer.md',
   ];
   const pages = new Set(
     others.map(({ name }) => name.split(':')[0] ?? '').filter((page) => !page.startsWith('examples/')),
@@ -327,7 +327,7 @@ test('every CLI option and npm script used in a documentation code block exists'
 });
 
 test('the security page explains every refusal reason', () => {
-  const page = readFileSync('docs/security.md', 'utf8');
+  const page = readFileSync('docs/guides/security.md', 'utf8');
   expect(refusalReasons.filter((reason) => !page.includes(`| \`${reason}\``))).toEqual([]);
 });
 

@@ -1,8 +1,8 @@
-/** Reads the project that docs/full-stack.md shows file by file. */
+/** Reads the project that docs/server/full-stack.md shows file by file. */
 import { readFileSync } from 'node:fs';
 import { at } from '../scripts/shared/pages.ts';
 
-export const guide: string = readFileSync(at('docs/full-stack.md'), 'utf8');
+export const guide: string = readFileSync(at('docs/server/full-stack.md'), 'utf8');
 
 const blocks = guide.matchAll(/^`(\S+)`\n\n```\w+\n(.*?)^```$/gms);
 

@@ -86,7 +86,7 @@ function NoSignaling({ server }: { readonly server: string | null }): ReactEleme
         can join.
       </p>
       <p>
-        <a href="../docs/teaching.html#add-a-signaling-server" target="_blank">
+        <a href="../docs/teaching/visualizer.html#add-a-signaling-server" target="_blank">
           Run a signaling server
         </a>{' '}
         and open this page with <code>?signaling=wss://…</code>

@@ -88,7 +88,9 @@ export async function shortLink(link: string): Promise<string | null> {
 /** Explains why other devices cannot open a link, and what to do; null if no problem is known. */
 export function whyNotForOthers(link: string, isByStart: boolean = isOfStart): string | null {
   const { protocol, hostname, hash } = new URL(link);
-  const remedy = isByStart ? ' Start the demo with: npm start -- --host --https. See docs/teaching.md for more.' : '';
+  const remedy = isByStart
+    ? ' Start the demo with: npm start -- --host --https. See docs/teaching/visualizer.md for more.'
+    : '';
   if (isThisComputer(hostname))
     return `The link only works on this computer, because ${hostname} is a local address.${remedy}`;
   if (protocol !== 'https:')

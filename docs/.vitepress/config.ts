@@ -1,5 +1,6 @@
 /** The look and the navigation of the documentation. `npm run docs` writes its pages into `dist/docs` first. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
+import { posix } from 'node:path';
 import { type DefaultTheme, defineConfig, type HeadConfig, type UserConfig } from 'vitepress';
 import { portableBase } from '../../scripts/docs/portable.ts';
 import { previewTags } from '../../scripts/shared/link-preview.ts';
@@ -13,62 +14,44 @@ import { pathsBelow } from '../../scripts/shared/paths-below.ts';
 const buildFolder = process.env.SITE_BUILD_FOLDER ?? 'dist';
 const pages = new URL(`../../${buildFolder}/docs/`, import.meta.url);
 
-/** A chapter of the sidebar. Each page has the name that its first heading gives it. */
+const textOf = (name: string): string => readFileSync(new URL(`${name}.md`, pages), 'utf8');
+
+/** Each page has the name that its first heading gives it. */
+function itemOf(name: string): DefaultTheme.SidebarItem {
+  const [, title = name] = /^# (.*)/m.exec(textOf(name)) ?? [];
+  return { text: name === 'index' ? 'Overview' : title.replaceAll('`', ''), link: `/${name}` };
+}
+
 const chapter = (text: string, names: readonly string[]): DefaultTheme.SidebarItem => ({
   text,
-  items: names.flatMap((name) => {
-    const file = new URL(`${name}.md`, pages);
-    const title = existsSync(file) ? /^# (.*)/m.exec(readFileSync(file, 'utf8'))?.[1] : undefined;
-    return title === undefined
-      ? []
-      : [{ text: name === 'index' ? 'Overview' : title.replaceAll('`', ''), link: `/${name}` }];
-  }),
+  items: names.map(itemOf),
 });
 
 const inFolder = (folder: string): string[] =>
   readdirSync(new URL(folder, pages)).map((name) => `${folder}/${name.replace(/\.md$/, '')}`);
 
-const guides = (...names: string[]): string[] => names.map((name) => `guides/${name}`);
+/** Returns the pages that the items of a Markdown list begin with. */
+const listedIn = (markdown: string, folder: string): string[] =>
+  [...markdown.matchAll(/^(?:-|\d+\.) \[.*?\]\((.*?)\.md\)/gm)].map(([, link = '']) => posix.join(folder, link));
 
-/** The pages that a newcomer reads, in the order of the README's list. */
-const firstPages = chapter('Read first', [
-  'index',
-  'getting-started',
-  'concepts',
-  ...guides('state-machines', 'react', 'sync-status', 'meetings', 'migrations'),
-]);
+/** A book has the chapters and the order of its index. */
+function book(folder: string): DefaultTheme.SidebarItem {
+  const [opening = '', ...sections] = textOf(`${folder}/index`).split(/^## /m);
+  const chapters = sections.map((section) => chapter(section.replace(/\n.*/s, ''), listedIn(section, folder)));
+  const contents = { text: 'Contents', link: `/${folder}/` };
+  return {
+    text: itemOf(`${folder}/index`).text,
+    items: [contents, ...listedIn(opening, folder).map(itemOf), ...chapters],
+  };
+}
+
+/** The README numbers the pages that a newcomer reads. */
+const numbered = textOf('index').match(/^\d+\. .*/gm) ?? [];
+const firstPages = chapter('Read first', ['index', ...listedIn(numbered.join('\n'), '.')]);
 
 const lookUpChapters = [
-  chapter('Start another way', ['existing-project', 'tutorial']),
-  chapter('Write the reducer', guides('determinism', 'large-state', 'scheduled-commands', 'recipes')),
-  chapter(
-    'Build the page',
-    guides('forms', 'vue-and-svelte', 'angular', 'presence', 'sync-status-details', 'connection-status'),
-  ),
-  chapter('Let users join', guides('routing', 'rooms', 'access-control', 'personal-links')),
-  chapter('Keep and recover data', guides('offline', 'persistence', 'multi-tab', 'history', 'recovery')),
-  chapter('Test and debug', ['troubleshooting', ...guides('vite', 'development', 'testing', 'observability')]),
-  chapter('Teaching', ['teaching', 'guides/linearizability']),
-  chapter('Deploy', [
-    'guides/signaling-worker',
-    'signaling',
-    ...guides('releases', 'manual-versions'),
-    'upgrading',
-    'security',
-  ]),
-  chapter('Check the limits', ['comparison', 'guarantees', 'performance', 'browser-support']),
-  chapter('Add a server', [
-    ...guides('hosting-worker', 'worker-operations'),
-    'self-hosting',
-    'guides/moving',
-    'full-stack',
-    ...guides('backend', 'accounts', 'change-feed', 'postgresql', 'edge'),
-  ]),
-  chapter('Reference', ['api', 'errors', 'glossary', 'changelog']),
-  chapter(
-    'Raft controls',
-    guides('tuning', 'three-servers', 'persistent-machines', 'custom-storage', 'custom-transport'),
-  ),
+  ...['guides', 'server', 'raft', 'teaching'].map(book),
+  chapter('Reference', ['api', 'errors', 'glossary', 'upgrading', 'changelog']),
   chapter('Examples', ['examples', ...inFolder('examples')]),
   chapter('Types and commands', inFolder('reference')),
   chapter('Internals', ['architecture', ...inFolder('internals'), 'contributing', 'security-policy']),
@@ -76,11 +59,15 @@ const lookUpChapters = [
 
 const sidebar = [firstPages, ...lookUpChapters.map((each) => ({ ...each, collapsed: true }))];
 
-const listed = new Set(sidebar.flatMap(({ items = [] }) => items.map(({ link = '' }) => link.slice(1))));
+const linksOf = ({ link = '', items = [] }: DefaultTheme.SidebarItem): string[] => [link, ...items.flatMap(linksOf)];
+
+const listed = new Set(sidebar.flatMap(linksOf).map((link) => link.replace(/\/$/, '/index').slice(1)));
 for (const name of pathsBelow(pages)) {
   const page = name.replace(/\.md$/, '');
   if (page === name || page.startsWith('code/') || listed.has(page)) continue;
-  throw new Error(`the sidebar in docs/.vitepress/config.ts misses ${page}`);
+  throw new Error(
+    `${page} is not in the sidebar. List it in the README.md of its book, or in docs/.vitepress/config.ts`,
+  );
 }
 
 /** The top bar of all pages. The sections other than this one are a folder above. */

@@ -21,6 +21,8 @@ export const search: DefaultTheme.LocalSearchOptions = {
       // Guides rank above reference pages, and those above internals, generated declarations and source code.
       boostDocument: (id: string) => {
         if (/\/(code|examples|reference)\/|\/(changelog|contributing)\.html/.test(id)) return 0.1;
+        // The index of a book only repeats the titles of its pages.
+        if (/\/(guides|server|raft|teaching)\/#/.test(id)) return 0.1;
         if (/\/internals\/|\/architecture\.html/.test(id)) return 0.3;
         return /\/(api|glossary)\.html/.test(id) ? 0.6 : 1;
       },

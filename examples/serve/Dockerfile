@@ -1,4 +1,4 @@
-# `flotilla serve` for a container platform: docs/self-hosting.md
+# `flotilla serve` for a container platform: docs/server/self-hosting.md
 FROM node:26-slim
 WORKDIR /app
 COPY flotilla-*.tgz ./

@@ -10,6 +10,7 @@ import { pathsBelow } from '../shared/paths-below.ts';
 function addressOf(path: string): string {
   if (path === 'README.md') return 'index';
   if (path === 'SECURITY.md') return 'security-policy';
+  if (/^docs\/\w+\/README\.md$/.test(path)) return `${posix.basename(posix.dirname(path))}/index`;
   const page = path.replace(/(\/README)?\.md$/, '');
   if (page !== path && /^\w+$/.test(page)) return page.toLowerCase();
   return /^examples\/[\w-]+$/.test(page) ? page : (/^docs\/[\w/-]+$/.exec(page)?.[0].slice(5) ?? `code/${page}`);

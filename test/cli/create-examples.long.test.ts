@@ -124,7 +124,7 @@ describe.each(sources)('a project from the $kind $name', ({ kind, name, origin }
     const headings = (readme: string): string[] => matches(readme, /^## (.*)/gm);
     const renamed = textOf('README.md').replace('## Let the Worker host ', '## The Worker hosts ');
     expect(headings(hostedText('README.md'))).toEqual(headings(renamed));
-    expect(hostedText('README.md')).toContain('](node_modules/flotilla/docs/guides/hosting-worker.md) covers');
+    expect(hostedText('README.md')).toContain('](node_modules/flotilla/docs/server/hosting-worker.md) covers');
     expect(hostedText('README.md')).not.toMatch(/signalingWorker|--hosted|the hosted the/);
     expect([advice, hosted.advice]).toEqual([[expect.stringContaining('--hosted')], []]);
   });

@@ -1,4 +1,4 @@
-/** Follows docs/guides/moving.md between two processes of `flotilla serve`. */
+/** Follows docs/server/moving.md between two processes of `flotilla serve`. */
 import { test } from 'vitest';
 import { expectHostedAfter, leaveServer } from '../features/server-client/moved-group.ts';
 import { freshDirectory, ServerProcess } from './server-process.ts';

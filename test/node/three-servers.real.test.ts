@@ -15,7 +15,7 @@ import { temporaryFolder } from '../server/hosting/fixture.ts';
 const patiently = { timeout: 60_000 };
 
 async function compileGuide(name: 'server' | 'supervisor'): Promise<string> {
-  const blocks = [...readFileSync('docs/guides/three-servers.md', 'utf8').matchAll(/```js\n(.*?)```/gs)];
+  const blocks = [...readFileSync('docs/raft/three-servers.md', 'utf8').matchAll(/```js\n(.*?)```/gs)];
   const code = blocks[name === 'server' ? 0 : 1]?.[1] ?? expect.fail();
   const directory = scriptDirectory('three-servers');
   const entry = join(directory, `${name}.ts`);

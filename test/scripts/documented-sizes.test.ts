@@ -19,18 +19,18 @@ test('the README states the checked download size of a peer-to-peer page', () =>
   expect(numbersIn('README.md', /^\| Download[^|]*\|[^|]*/gm)).toEqual([[documentedPages['peer-to-peer'].kB]]);
 });
 
-test('the README compares that download with the size of Yjs in docs/performance.md', () => {
-  const [yjs] = numbersIn('docs/performance.md', /(?<=^\| Yjs [^|]*\| )\d+ kB/gm);
+test('the README compares that download with the size of Yjs in docs/guides/performance.md', () => {
+  const [yjs] = numbersIn('docs/guides/performance.md', /(?<=^\| Yjs [^|]*\| )\d+ kB/gm);
   expect(numbersIn('README.md', /(?<=^\| Download[^|]*\|[^|]*\| )\d+ kB with Yjs/gm)).toEqual([yjs]);
 });
 
-test('docs/performance.md states the checked download sizes', () => {
-  expect(numbersIn('docs/performance.md', /\| \d+ +\| \d+ kB +\| \d+ +\|$/gm)).toEqual([
+test('docs/guides/performance.md states the checked download sizes', () => {
+  expect(numbersIn('docs/guides/performance.md', /\| \d+ +\| \d+ kB +\| \d+ +\|$/gm)).toEqual([
     ...pages.map(({ requests, kB, rounds }) => [requests, kB, rounds]),
     [1, documentedSingleFileKb, 1],
   ]);
 });
 
-test("docs/performance.md states the checked size of the React template's site", () => {
-  expect(numbersIn('docs/performance.md', /whole site is \d+ kB/g)).toEqual([[documentedTemplateKb]]);
+test("docs/guides/performance.md states the checked size of the React template's site", () => {
+  expect(numbersIn('docs/guides/performance.md', /whole site is \d+ kB/g)).toEqual([[documentedTemplateKb]]);
 });

@@ -9,7 +9,8 @@ import { at } from '../../scripts/shared/pages.ts';
 
 const timeout = 300_000;
 const project = mkdtempSync(join(tmpdir(), 'flotilla-typescript-'));
-const [, oldest] = /TypeScript (\d+\.\d+) or newer/.exec(readFileSync(at('docs/browser-support.md'), 'utf8')) ?? [];
+const [, oldest] =
+  /TypeScript (\d+\.\d+) or newer/.exec(readFileSync(at('docs/guides/browser-support.md'), 'utf8')) ?? [];
 const { exports } = JSON.parse(readFileSync(at('package.json'), 'utf8')) as { readonly exports: object };
 
 beforeAll(() => installPackedPackage(project, ['@types/node', '@types/react', 'playwright', 'svelte', 'vue']), timeout);

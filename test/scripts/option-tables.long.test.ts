@@ -18,18 +18,18 @@ const described: Readonly<Record<string, string>> = {
   'api.md#`trackSync`, `showSyncStatus` and `explainFailure`': 'flotilla SyncOptions',
   'api.md#Node.js': 'flotilla/node NodeHostOptions - flotilla CreateOptions',
   'api.md#Autopilot': 'flotilla CreateOptions.autopilot',
-  'signaling.md#Rate limits and connection limits': 'flotilla-signaling Limits',
-  'guides/backend.md#Opening a group': 'flotilla/server BackendOpenOptions',
-  'guides/hosting-worker.md#Protections and refusals':
+  'server/signaling.md#Rate limits and connection limits': 'flotilla-signaling Limits',
+  'server/backend.md#Opening a group': 'flotilla/server BackendOpenOptions',
+  'server/hosting-worker.md#Protections and refusals':
     'flotilla/edge HostingWorkerOptions - flotilla/signaling-worker SignalingWorkerOptions',
-  'guides/persistent-machines.md#Options': 'flotilla PersistentMachineOptions - flotilla ByteMachineOptions',
+  'raft/persistent-machines.md#Options': 'flotilla PersistentMachineOptions - flotilla ByteMachineOptions',
   'guides/signaling-worker.md#Options': 'flotilla/signaling-worker SignalingWorkerOptions',
-  'guides/tuning.md#Heartbeat interval and election timeout': 'flotilla TimingOptions',
-  'guides/tuning.md#Snapshots': 'flotilla CreateOptions.snapshots',
+  'raft/tuning.md#Heartbeat interval and election timeout': 'flotilla TimingOptions',
+  'raft/tuning.md#Snapshots': 'flotilla CreateOptions.snapshots',
   'guides/vite.md#Fast start': 'flotilla/vite FastStartOptions',
   'guides/vite.md#Releases': 'flotilla/vite ReleasesOptions',
 };
-const serveFlags = 'self-hosting.md#Server options';
+const serveFlags = 'server/self-hosting.md#Server options';
 
 /** Returns the names in the first column of the tables whose heading is "Option", by page and section. */
 function readTables(): ReadonlyMap<string, readonly string[]> {

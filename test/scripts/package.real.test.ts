@@ -145,7 +145,7 @@ test('the package contains the targets of the links in its README and its manual
     const prose = readFileSync(join(root, page), 'utf8').replaceAll(/```[\s\S]*?```/g, '');
     return [...prose.matchAll(/\]\((?!\w+:)([^)#]+)/g)].map(([, href = '']) => join(dirname(page), href));
   });
-  expect(targets).toContain('docs/getting-started.md');
+  expect(targets).toContain('docs/guides/getting-started.md');
   // The tests are only in the repository.
   expect(targets.filter((path) => !existsSync(join(root, path)) && !path.startsWith('test/'))).toEqual([]);
 });

@@ -15,7 +15,7 @@ const polling = { interval: 200, timeout: 60_000 };
 const slow = { timeout: 180_000 };
 
 function firstBlock(guide: string, language: string): string {
-  const text = readFileSync(`docs/guides/${guide}.md`, 'utf8');
+  const text = readFileSync(`docs/server/${guide}.md`, 'utf8');
   return text.split(`\`\`\`${language}\n`)[1]?.split('```')[0] ?? expect.unreachable();
 }
 

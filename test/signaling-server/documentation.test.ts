@@ -11,15 +11,15 @@ const rowsOf = (page: string): string[][] =>
     .filter((line) => line.startsWith('| `'))
     .map((line) => line.split('|').map((cell) => cell.trim().replaceAll('`', '')));
 
-test('docs/signaling.md lists every limit with its default and description', () => {
-  const table = new Map(rowsOf('docs/signaling.md').map(([, name, value, text]) => [name, { value, text }]));
+test('docs/server/signaling.md lists every limit with its default and description', () => {
+  const table = new Map(rowsOf('docs/server/signaling.md').map(([, name, value, text]) => [name, { value, text }]));
   for (const [name, limit] of Object.entries(limits)) {
     expect(table.get(name), name).toEqual({ value: String(limit.default), text: limit.text });
   }
 });
 
-test('docs/signaling.md lists every error code', () => {
-  const rows = rowsOf('docs/signaling.md');
+test('docs/server/signaling.md lists every error code', () => {
+  const rows = rowsOf('docs/server/signaling.md');
   const protocol = readFileSync('signaling-server/protocol.ts', 'utf8');
   const [, union = ''] = /export type MessageErrorCode =([^;]*);/.exec(protocol) ?? [];
   const codes = [...union.matchAll(/\| '([\w-]+)'/g)].map(([, code]) => code);

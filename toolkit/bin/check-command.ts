@@ -90,7 +90,7 @@ export function addCheck(program: Command): void {
     .description(
       'Checks one run of a Raft implementation against the safety rules of the Raft paper, and prints each violation ' +
         'with its file and line. Reads JSON Lines with vector clocks, DisViz logs and the traces of etcd-io/raft. ' +
-        'docs/teaching.md in this package describes the format.',
+        'docs/teaching/visualizer.md in this package describes the format.',
     )
     .argument(
       '<files...>',

@@ -1,6 +1,6 @@
 /**
  * `flotilla/linearizability`: a linearizability checker for the operation histories of any system. See
- * docs/guides/linearizability.md.
+ * docs/teaching/linearizability.md.
  */
 export { explainVerdict } from './explanation.ts';
 export {

@@ -1,6 +1,6 @@
 /**
- * The download sizes that README.md and docs/performance.md state. `npm run check:size` compares them with the build,
- * and test/scripts/documented-sizes.test.ts with those pages.
+ * The download sizes that README.md and docs/guides/performance.md state. `npm run check:size` compares them with the
+ * build, and test/scripts/documented-sizes.test.ts with those pages.
  */
 import type { PageDownload, PageName } from './measure.ts';
 

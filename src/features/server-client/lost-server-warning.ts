@@ -12,7 +12,7 @@ const warnAfterMs = 15_000;
 const warning =
   'flotilla: this group waits for the vote of a server that is not at its address. Bring that server back, or move ' +
   'the group back to it with `movedSignaling`. If a browser has removed the server, wait for the browser that was ' +
-  'online last. If the server is permanently lost, call `recover({ acceptDataLoss: true })`. See docs/guides/moving.md';
+  'online last. If the server is permanently lost, call `recover({ acceptDataLoss: true })`. See docs/server/moving.md';
 
 export function warnOfLostServer(context: FeatureContext): GroupFeature {
   let hasWarned = false;

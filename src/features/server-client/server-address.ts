@@ -101,7 +101,7 @@ function compareAddresses(stored: GroupRecord | null, invite: DecodedInvite | nu
   const isFollowed = isSameServer || isSamePlace || (isRoom && !hasOtherKey);
   if (hasOtherKey || !isFollowed) {
     // oxlint-disable-next-line no-console -- the call succeeds, and the mistake is the developer's, not the user's
-    console.warn(`flotilla: ${describeMismatch(known, address, isFollowed)}. See docs/guides/moving.md`);
+    console.warn(`flotilla: ${describeMismatch(known, address, isFollowed)}. See docs/server/moving.md`);
   }
   if (!isFollowed) return { signaling: known };
   const former = new Set(stored?.formerAddresses);

@@ -95,6 +95,6 @@ function warnOfMissingRoute(options: TokenOptions): void {
     "flotilla: `/keep` responds with status 404: the group's address has only a signaling server, or a proxy does " +
       'not forward that route. A hosted group needs its server, so deploy `flotilla serve` or `hostingWorker` there ' +
       'again, with its data. To stay with signaling, pass `movedSignaling`, and if the server is gone and was not ' +
-      'removed from the group, call `recover({ acceptDataLoss: true })`. See docs/guides/moving.md',
+      'removed from the group, call `recover({ acceptDataLoss: true })`. See docs/server/moving.md',
   );
 }

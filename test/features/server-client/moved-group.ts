@@ -1,4 +1,4 @@
-/** The steps of docs/guides/moving.md with a real server, through the public API for Node. */
+/** The steps of docs/server/moving.md with a real server, through the public API for Node. */
 import { expect } from 'vitest';
 import type { SignalingMove } from '../../../src/host/opening-options.ts';
 import { createGroup, joinGroup } from '../../../src/node/index.ts';

@@ -64,7 +64,7 @@ test('a file that is truncated, corrupt or expands too much is refused, and noth
 }, 60_000);
 
 test('the code blocks of the tuning guide run', async () => {
-  const guide = readFileSync('docs/guides/tuning.md', 'utf8');
+  const guide = readFileSync('docs/raft/tuning.md', 'utf8');
   const blocks = [...guide.matchAll(/```ts\n([^]*?)```/g)].map(([, code = '']) => code.replace(/^import .*/gm, ''));
   expect(blocks).not.toEqual([]);
   const group = await flotilla.createGroup({ machine: list });

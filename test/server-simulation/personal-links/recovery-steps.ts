@@ -61,7 +61,7 @@ async function recoverFrom(club: Club, source: ClubPage): Promise<void> {
 
 /**
  * The source has missed a removal, which may be its own, or the replacement of a link. The recovery can undo that one
- * change (docs/guarantees.md), so its author repeats it before the next check. No other link may come back.
+ * change (docs/guides/guarantees.md), so its author repeats it before the next check. No other link may come back.
  */
 async function recoverFromStale(club: Club): Promise<void> {
   const { dice, register, report, scheduler } = club;
@@ -147,7 +147,7 @@ async function rollGroupBack(club: Club): Promise<void> {
 function rollVolumeBack(club: Club): Promise<void> {
   const server = serverOf(club);
   server.copyStore();
-  // Until the backup folder has the link's end, only a browser can reveal the rollback (docs/guarantees.md).
+  // Until the backup folder has the link's end, only a browser can reveal the rollback (docs/guides/guarantees.md).
   const isUnnoticed = club.dice.chance(0.5);
   const goBack = async (): Promise<void> => {
     if (!isUnnoticed) await club.scheduler.sleep(copiedWithinMs);

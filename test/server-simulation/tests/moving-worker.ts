@@ -1,4 +1,4 @@
-/** The worker thread of `moving.long.test.ts`. It follows docs/guides/moving.md with real hosts in virtual time. */
+/** The worker thread of `moving.long.test.ts`. It follows docs/server/moving.md with real hosts in virtual time. */
 import { parentPort } from 'node:worker_threads';
 import { enterRoom } from '../../../src/features/rooms/enter-room.ts';
 import { openByAccount } from '../../../src/features/server-client/account-room.ts';

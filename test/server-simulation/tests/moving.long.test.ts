@@ -1,4 +1,4 @@
-/** Every way of docs/guides/moving.md, with a browser that misses the move and a newcomer who has the first link. */
+/** Every way of docs/server/moving.md, with a browser that misses the move and a newcomer who has the first link. */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { afterAll, describe, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** Follows docs/guides/moving.md to and from the hosting Worker, in workerd. */
+/** Follows docs/server/moving.md to and from the hosting Worker, in workerd. */
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { createGroup, joinGroup } from '../../../src/node/index.ts';

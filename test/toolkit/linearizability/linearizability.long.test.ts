@@ -566,7 +566,7 @@ describe('a custom model', () => {
 });
 
 test('the example in the documentation gives the message that is printed there', () => {
-  const page = readFileSync(new URL('../../../docs/guides/linearizability.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../docs/teaching/linearizability.md', import.meta.url), 'utf8');
   const block = (language: string): string =>
     new RegExp(`\`\`\`${language}\\n(.*?)\\n\`\`\``, 's').exec(page)?.[1] ?? `no ${language}`;
   const verdict = checkLinearizable(keyValueModel, parseHistory(block('jsonl'), keyValueModel));

@@ -12,10 +12,10 @@ const instructions = /^## Let the Worker host (.*)\n(?:(?!## ).*\n)*/m;
 const description = `## The Worker hosts $1
 
 Users can write and join while nobody else is online. **The Worker can read the data, and edits wait while it is down.**
-[Hosting on Cloudflare](../../docs/guides/hosting-worker.md) covers its limits and the capacity of the free plan.
+[Hosting on Cloudflare](../../docs/server/hosting-worker.md) covers its limits and the capacity of the free plan.
 
 Back up $1 every night with \`npx flotilla backup SITE_URL ../backup --keep-days 30\`, and **keep that folder private**. If the Worker loses its storage,
-\`npx flotilla restore SITE_URL ../backup\` brings them back. Both need [an operator's token](../../docs/guides/hosting-worker.md#back-up-and-restore).
+\`npx flotilla restore SITE_URL ../backup\` brings them back. Both need [an operator's token](../../docs/server/hosting-worker.md#back-up-and-restore).
 
 `;
 

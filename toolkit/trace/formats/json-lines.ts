@@ -1,6 +1,6 @@
 /**
- * Reads JSON Lines with a process, an event and a vector clock, as described in docs/teaching.md and as GoVector writes
- * them for DisViz. Field names may use Go style (`Term`) or snake case (`voted_for`).
+ * Reads JSON Lines with a process, an event and a vector clock, as described in docs/teaching/visualizer.md and as
+ * GoVector writes them for DisViz. Field names may use Go style (`Term`) or snake case (`voted_for`).
  */
 import type { EventTable } from './event-table.ts';
 import { exactJsonOf, hasLongNumber } from './exact-numbers.ts';

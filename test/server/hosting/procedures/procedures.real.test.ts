@@ -1,4 +1,4 @@
-/** The operator's procedures of docs/guides/recovery.md and docs/guides/postgresql.md, on real servers and stores. */
+/** The operator's procedures of docs/guides/recovery.md and docs/server/postgresql.md, on real servers and stores. */
 import { cpSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';

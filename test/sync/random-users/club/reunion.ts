@@ -8,7 +8,7 @@
  *   that somebody is asked to join it.
  *
  * A page need not know of a device that its side has removed, nor of a page that reports the split itself and is no
- * voter, because only voters meet another side. `docs/guarantees.md` has both as known exceptions.
+ * voter, because only voters meet another side. `docs/guides/guarantees.md` has both as known exceptions.
  *
  * The users then take the ways out that their pages offer: they agree on a side that has an owner, the others give
  * theirs up, and that owner sends an invite to each page that asks for one. If an owner is among them, each page must
