@@ -27,15 +27,15 @@ export function resultsToKeep(context: FeatureContext, member: AnyMember, log: r
     return { cause: 'contradicted', lost: { indexes: [], isComplete: false } };
   }
   // The stored member that follows one that has differed may stop too, and this log may be the last with the state.
-  const isSkipped = (isOverruled && receipt === null) || receipts.check.hasDiffered || hasSkippedResult(member, log);
-  return isSkipped ? { cause: 'unconfirmed', lost: { indexes: [], isComplete: true } } : null;
+  const mayBeLost = (isOverruled && receipt === null) || receipts.check.hasDiffered || hasUncheckedResult(member, log);
+  return mayBeLost ? { cause: 'unconfirmed', lost: { indexes: [], isComplete: true } } : null;
 }
 
 /**
- * Returns whether the log has a result of this browser without a receipt, and a snapshot skips it. If the new member
- * applies that command itself, a receipt shows whether the result is lost.
+ * Returns whether the log has a result of this browser without a receipt, and the new member cannot tell whether it is
+ * lost: because a snapshot skips it, or because no receipt has confirmed it yet, so that one still may.
  */
-function hasSkippedResult({ id, components }: AnyMember, log: readonly Entry[]): boolean {
+function hasUncheckedResult({ id, components }: AnyMember, log: readonly Entry[]): boolean {
   const { raft, machine, receipts } = components;
   const own = commandsOfHost(log, id, machine).at(-1);
   // A recovery drops the receipts that it has not found, and those of a merged history.
@@ -45,6 +45,6 @@ function hasSkippedResult({ id, components }: AnyMember, log: readonly Entry[]):
   const last = log.findLast((entry) => entry === own || isKeptReceipt(entry));
   if (last === undefined || last !== own || !receipts.check.isActive) return false;
   const sender = raft.entryAt(last.index)?.term === last.term ? receiptFor(raft, last.index)?.proposer : undefined;
-  const isSkipped = (raft.snapshot?.index ?? 0) >= last.index;
-  return isSkipped && (sender === undefined || !haveSameHost(sender, id));
+  const isUnchecked = (raft.snapshot?.index ?? 0) >= last.index || receipts.check.confirmed < last.index;
+  return isUnchecked && (sender === undefined || !haveSameHost(sender, id));
 }

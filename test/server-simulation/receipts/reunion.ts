@@ -10,13 +10,16 @@ const patienceMs = 50_000;
 
 const marksOf = ({ group }: Sitting): string | undefined => group?.state.marks.join(' ');
 
-/** Reloads the tabs that ask for it, and runs `--recover` if the server's log does. */
-async function followAdvice(circle: Circle): Promise<void> {
-  const { server, address, report, sittings } = circle;
-  for (const sitting of [...sittings].filter(({ hasEnded }) => hasEnded)) {
+async function reloadEndedTabs(circle: Circle): Promise<void> {
+  for (const sitting of [...circle.sittings].filter(({ hasEnded }) => hasEnded)) {
     await sitting.close('leaves');
     circle.load(sitting.user);
   }
+}
+
+/** Runs `--recover` if the server's log asks for it. */
+export async function recoverIfAdvised(circle: Circle): Promise<void> {
+  const { server, address, report } = circle;
   if (address === null || ![...(server?.advice.values() ?? [])].some((line) => line.includes('--recover'))) return;
   const result = await server?.serving?.command((operations) => operations.recover({ id: address.id }));
   report.tell(`--recover: ${String(result)}`);
@@ -31,7 +34,8 @@ export async function settle(circle: Circle): Promise<boolean> {
   const start = scheduler.now;
   let calm = { since: start, marks: '' };
   while (scheduler.now - calm.since < calmMs) {
-    await followAdvice(circle);
+    await reloadEndedTabs(circle);
+    await recoverIfAdvised(circle);
     await scheduler.sleep(500);
     const [marks = '', ...others] = new Set([...sittings].map(marksOf));
     if (marks === calm.marks && others.length === 0 && [...sittings].every(isIdle)) continue;

@@ -1,7 +1,8 @@
 /** Orders of events that the random steps of the plan `receipts` rarely produce. Each ends with its usual checks. */
 import assert from 'node:assert/strict';
 import type { Circle, CirclePlan, CircleScript } from './circle.ts';
-import { isTold, reunite, settle } from './reunion.ts';
+import { heldMs } from './results.ts';
+import { isTold, recoverIfAdvised, reunite, settle } from './reunion.ts';
 import type { Sitting } from './sitting.ts';
 
 const plain = { isSensitive: false };
@@ -122,6 +123,33 @@ export const circleScenarios: Readonly<Record<string, CircleScript>> = {
     await reunite(circle);
     assert.equal(circle.results.losses.length, 1);
   }),
+
+  'a loser keeps her copy if she leaves after a recovery, before any receipt': script(
+    { server: 'host', snapshotEntries: 4 },
+    async (circle) => {
+      const { ann, bo } = await meet(circle);
+      const { scheduler, server } = circle;
+      server?.copyStore();
+      await bo.write([sensitive]);
+      await scheduler.sleep(60);
+      circle.results.accident({ victim: null, heldMs: heldMs.server });
+      await server?.whileDown(() => {
+        server.losePower();
+        return Promise.resolve(server.storeCopy?.restore());
+      });
+      while (!bo.hasEnded) await recoverIfAdvised(circle).then(() => scheduler.sleep(500));
+      for (const sitting of [ann, bo]) await sitting.close('leaves');
+      const returned = await circle.open(bo.user);
+      // Nobody stands in while he is the only page, and his snapshot replaces the command.
+      await scheduler.sleep(8000);
+      await returned.call('snapshot', (group) => group.snapshot());
+      await returned.close('crashes');
+      await (await circle.open(ann.user)).write(Array.from({ length: 10 }, () => plain));
+      await scheduler.sleep(4000);
+      await reunite(circle);
+      assert.equal(circle.results.losses.length, 1);
+    },
+  ),
 
   'a result with its own receipt does not count as lost': script({ server: 'signaling' }, async (circle) => {
     const { ann, bo } = await meet(circle);
