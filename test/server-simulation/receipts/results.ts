@@ -81,7 +81,7 @@ export class Results {
   #hasAccident({ author, at }: Result): boolean {
     return this.#accidents.some(
       (accident) =>
-        (accident.victim === author || accident.heldMs > 0) &&
+        (accident.victim === author || accident.victim === null || accident.heldMs > 0) &&
         at - tripMs <= accident.at &&
         accident.at <= at + accident.heldMs + tripMs,
     );

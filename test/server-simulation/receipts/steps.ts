@@ -116,9 +116,11 @@ async function crashServer(server: SimServer, circle: Circle, action?: () => voi
   return true;
 }
 
-async function restartServer(server: SimServer, { report, scheduler }: Circle): Promise<boolean> {
+async function restartServer(server: SimServer, { report, results, scheduler }: Circle): Promise<boolean> {
   const { run } = server;
   report.tell('the server receives SIGTERM');
+  // It appends the receipt that it holds, but not one that is on its way.
+  results.accident({ victim: null, heldMs: 0 });
   run?.terminate();
   await scheduler.until(() => run?.process.isAlive !== true, 30_000);
   await server.untilServing();
