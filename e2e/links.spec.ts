@@ -210,7 +210,7 @@ test('a group of three tabs rejects forged, replayed and intercepted handshakes,
     expect(intruder.links).toEqual([]);
   }
 
-  await attack('one that knows the topic, but not the secret: its messages cannot be unsealed', async () => {
+  await attack('one that knows the topic, but not the secret: its messages cannot be decrypted', async () => {
     const wrong = await deriveCredentials(group, fullAccess());
     const intruder = await enter({ credentials: { ...wrong, topic: credentials.topic } });
     for (const member of members) {
@@ -220,7 +220,7 @@ test('a group of three tabs rejects forged, replayed and intercepted handshakes,
     expect((await intruder.mesh.diagnose(group)).peers).toEqual([]);
   });
 
-  await attack('one that can unseal signaling, but cannot prove the secret', async () => {
+  await attack('one that can decrypt signaling, but cannot prove the secret', async () => {
     const { admissionKey, writerKey } = await deriveCredentials(group, fullAccess());
     const intruder = await enter({ credentials: { ...credentials, admissionKey, writerKey } });
     await refusedByAll(intruder, 'no-secret');

@@ -61,7 +61,7 @@ export function encryptedStore(inner: KeyValueStore, passphrase: string): KeyVal
   // Unlock on first use. `openDatabase` holds its lock by then, so two tabs cannot both write a header.
   let unlocked: Promise<CryptoKey> | undefined;
   const secret = () => (unlocked ??= unlock(inner, passphrase));
-  const seal = async ({ key, value }: KeyValueChange): Promise<KeyValueChange> => ({
+  const encryptChange = async ({ key, value }: KeyValueChange): Promise<KeyValueChange> => ({
     key: prefix + key,
     value: value && (await encrypt(await secret(), prefix + key, value)),
   });
@@ -76,7 +76,7 @@ export function encryptedStore(inner: KeyValueStore, passphrase: string): KeyVal
       });
     },
     keys: async (from, to) => (await inner.keys(prefix + from, prefix + to)).map((key) => key.slice(prefix.length)),
-    write: async (changes) => inner.write(await Promise.all(changes.map(seal))),
+    write: async (changes) => inner.write(await Promise.all(changes.map(encryptChange))),
     close: () => inner.close?.(),
   };
 }

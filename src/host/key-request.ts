@@ -39,7 +39,7 @@ async function send(request: KeyRequest, signal: AbortSignal): Promise<Response>
   const { address, clock } = request;
   const token = request.token && (await askToken(request.token, (ms, callback) => clock.after(ms, callback)));
   const headers = { accept: addressMediaType, ...(token !== undefined && { authorization: authorizationWith(token) }) };
-  // The page seals the group's secret for this key, so it must come from neither a cache nor another origin.
+  // The page encrypts the group's secret for this key, so it must come from neither a cache nor another origin.
   const init = { headers, signal, cache: 'no-store', mode: 'same-origin' } as const;
   return (request.fetch ?? fetch)(address.replace(/^ws/, 'http'), init);
 }

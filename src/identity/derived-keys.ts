@@ -57,7 +57,7 @@ export interface Credentials {
   /** The signaling topic on which members discover each other. It reveals nothing about the group. */
   readonly topic: string;
   /** The AES-256-GCM key that encrypts signaling messages. */
-  readonly sealingKey: Key;
+  readonly encryptionKey: Key;
   /** The HMAC-SHA-256 key with which a host proves that it holds an invite. */
   readonly admissionKey: Key;
   readonly writerPublicKey: Uint8Array;
@@ -89,7 +89,7 @@ export async function deriveTopic(group: GroupId, access: AccessSecret): Promise
 export async function deriveCredentials(group: GroupId, access: AccessSecret): Promise<Credentials> {
   const salt = saltOf(group);
   const { readOnlySecret, writerPublicKey, writerKey } = await open(access, salt);
-  const [topic, seal, admission] = await Promise.all([
+  const [topic, keyBytes, admission] = await Promise.all([
     topicFor(readOnlySecret, salt),
     derive(readOnlySecret, salt, 'flotilla 2 signaling', 32),
     derive(readOnlySecret, salt, 'flotilla 2 admission', 32),
@@ -101,7 +101,7 @@ export async function deriveCredentials(group: GroupId, access: AccessSecret): P
     access,
     readOnlyAccess: `r${toBase64Url(readOnlySecret)}${toBase64Url(writerPublicKey)}` as AccessSecret,
     topic,
-    sealingKey: await subtle.importKey('raw', bufferSource(seal), 'AES-GCM', false, ['encrypt', 'decrypt']),
+    encryptionKey: await subtle.importKey('raw', bufferSource(keyBytes), 'AES-GCM', false, ['encrypt', 'decrypt']),
     admissionKey: await subtle.importKey('raw', bufferSource(admission), hmac, false, ['sign', 'verify']),
     writerPublicKey,
     writerKey,

@@ -153,8 +153,8 @@ describe('a hosting request is refused with a code and a message', () => {
       400,
       told('invalid', /read-only/),
     ]);
-    const unsealed = await fetch(server.at('/keep'), { method: 'POST', body: group.invite });
-    expect(await refusal(unsealed)).toEqual([400, told('invalid', /not sealed/)]);
+    const unencrypted = await fetch(server.at('/keep'), { method: 'POST', body: group.invite });
+    expect(await refusal(unencrypted)).toEqual([400, told('invalid', /not sealed/)]);
     expect((await server.requestHosting(group.invite)).status).toBe(204);
     const { access } = decodeInvite(other.invite);
     const forged = encodeInvite({ ...decodeInvite(group.invite), access });

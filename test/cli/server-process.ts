@@ -13,7 +13,7 @@ import type { GroupStatus } from '../../src/group/status.ts';
 import type { Host } from '../../src/host/host.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
-import { sealForServer } from '../../src/features/server-client/server-public-key.ts';
+import { encryptForServer } from '../../src/features/server-client/server-public-key.ts';
 import { openHostWith } from '../../src/node/node-host.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
@@ -129,7 +129,7 @@ export class ServerProcess {
     return fetch(this.at('/keep'), {
       method: 'POST',
       headers: { 'content-type': 'application/octet-stream', ...headers },
-      body: await sealForServer(key, new TextEncoder().encode(invite)),
+      body: await encryptForServer(key, new TextEncoder().encode(invite)),
     });
   }
 

@@ -25,7 +25,7 @@ const chunksOf = {
   compression: ['link-compression'],
 };
 const optional = Object.values(chunksOf).flat().toSorted();
-const alwaysNeeded = ['curve', 'history-feature', 'page-links', 'sealed-connection', 'server-code', 'simple-peer'];
+const alwaysNeeded = ['curve', 'history-feature', 'page-links', 'encrypted-connection', 'server-code', 'simple-peer'];
 
 const rulesWith = (option: string): string => `import { defineMachine } from 'flotilla';
 export const machine = defineMachine({ name: 'count', initial: 0, apply: (count) => ({ state: count + 1 }), ${option} });`;

@@ -130,16 +130,16 @@ export class SimRouter implements SocketAdapter {
   }
 
   /** See `PeerRoutes.request`. */
-  async answerPeer(sealed: string, body: Uint8Array): Promise<Uint8Array | null> {
-    const head = (await this.#init.peerServer?.verify(sealed)) ?? null;
+  async answerPeer(encrypted: string, body: Uint8Array): Promise<Uint8Array | null> {
+    const head = (await this.#init.peerServer?.verify(encrypted)) ?? null;
     if (head?.kind === 'call') this.#init.report.count('call forwarded');
     return head && ((await this.#init.peerServer?.answer(head, body)) ?? null);
   }
 
   /** See `PeerRoutes.upgrade`. */
-  async acceptPeer(sealed: string, upgrade: Upgrade): Promise<void> {
+  async acceptPeer(encrypted: string, upgrade: Upgrade): Promise<void> {
     const { sockets, peerServer, process } = this.#init;
-    const head = (await peerServer?.verify(sealed)) ?? null;
+    const head = (await peerServer?.verify(encrypted)) ?? null;
     const refused = await sockets.fromPeer(head, (server, request) =>
       upgrade((socket) => {
         if (request.kind === 'link') acceptLink(server, request.ticket, socket);

@@ -75,10 +75,10 @@ function framesOf(file: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer>[] {
   return frames;
 }
 
-function frame(sealed: Uint8Array): Uint8Array<ArrayBuffer> {
-  const framed = new Uint8Array(4 + sealed.byteLength);
-  new DataView(framed.buffer).setUint32(0, sealed.byteLength, true);
-  framed.set(sealed, 4);
+function frame(record: Uint8Array): Uint8Array<ArrayBuffer> {
+  const framed = new Uint8Array(4 + record.byteLength);
+  new DataView(framed.buffer).setUint32(0, record.byteLength, true);
+  framed.set(record, 4);
   return framed;
 }
 

@@ -17,7 +17,7 @@ import { resetIndexedDb } from './reset-indexeddb.ts';
 
 beforeEach(resetIndexedDb);
 
-function sealAs(version: number, fields: readonly unknown[]): Uint8Array {
+function recordAs(version: number, fields: readonly unknown[]): Uint8Array {
   const record = encodeRecord(fields);
   record[4] = version;
   new DataView(record.buffer).setUint32(0, crc32c(record.subarray(4)), true);
@@ -55,7 +55,7 @@ describe('D11 a store of a later version is refused, and the error says what to 
     const directory = mkdtempSync(join(tmpdir(), 'flotilla-newer-'));
     await (await LevelDatabase.open(directory)).close();
     const raw = new ClassicLevel<string, Uint8Array>(directory, { keyEncoding: 'utf8', valueEncoding: 'view' });
-    await raw.put('format', sealAs(formatVersion + 1, []));
+    await raw.put('format', recordAs(formatVersion + 1, []));
     await raw.close();
     const opening = LevelDatabase.open(directory);
     await expect(opening).rejects.toMatchObject({ code: 'STORAGE_CORRUPT' });

@@ -7,7 +7,7 @@ import { hostSigner, makeIdentity } from '../../../src/identity/host-keys.ts';
 import { decodeInvite, encodeInvite } from '../../../src/identity/invite.ts';
 import { RefusalError } from '../../../src/identity/refusals.ts';
 import { DecodeError } from '@msgpack/msgpack';
-import { messageCounter, SignalingSeal } from '../../../src/identity/signaling-seal.ts';
+import { messageCounter, SignalingCipher } from '../../../src/identity/signaling-cipher.ts';
 import type { HostId, NodeId, InviteId, PersonId } from '../../../src/ids.ts';
 import { encodePayload } from '../../../src/machine/log/log-command.ts';
 import { decodePlain, encodeBounded } from '../../../src/machine/data/plain-data.ts';
@@ -251,26 +251,26 @@ const reassembling: Target = {
   },
 };
 
-const sealBatch = 200;
+const cipherBatch = 200;
 
-async function sealing(): Promise<Target> {
+async function signalingCipher(): Promise<Target> {
   const credentials = await deriveCredentials(group, fullAccess());
   const signer = hostSigner(await makeIdentity());
-  const seal = new SignalingSeal(credentials, await signer, 'here', messageCounter());
-  const honest = new SignalingSeal(credentials, await signer, 'there', messageCounter());
-  const samples = await Promise.all([1, 2, 3].map(async () => text.encode(await honest.seal('here', 'an offer'))));
+  const cipher = new SignalingCipher(credentials, await signer, 'here', messageCounter());
+  const honest = new SignalingCipher(credentials, await signer, 'there', messageCounter());
+  const samples = await Promise.all([1, 2, 3].map(async () => text.encode(await honest.encrypt('here', 'an offer'))));
   // A message is accepted once: from now on even the valid samples are replays.
-  for (const sample of samples) await seal.unseal(asText(sample));
+  for (const sample of samples) await cipher.decrypt(asText(sample));
   return {
-    name: 'sealed signaling',
+    name: 'encrypted signaling',
     async attack(random) {
-      for (let i = 0; i < sealBatch; i++) {
+      for (let i = 0; i < cipherBatch; i++) {
         const bytes = hostile(samples, random);
-        if (typeof (await seal.unseal(asText(bytes))) !== 'string') {
+        if (typeof (await cipher.decrypt(asText(bytes))) !== 'string') {
           throw new Error(`a forged message was opened: ${asText(bytes)}`);
         }
       }
-      return { inputs: sealBatch, accepted: 0 };
+      return { inputs: cipherBatch, accepted: 0 };
     },
   };
 }
@@ -345,7 +345,7 @@ export async function fuzzDecoders(seed: number): Promise<void> {
     ...[...decoders, shownValues, commands, operations].map(decoderTarget),
     reassembling,
     reading,
-    await sealing(),
+    await signalingCipher(),
     await handshaking(),
   ];
   const totals = new Map<string, Attacked>();

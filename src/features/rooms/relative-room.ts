@@ -34,7 +34,7 @@ export async function openRelativeRoom<Opened>(
   try {
     return await open(key);
   } catch (error) {
-    // A reinstalled server cannot read a sign-in that is sealed for its former key.
+    // A reinstalled server cannot read a sign-in that is encrypted for its former key.
     if (!isNamed || !(error instanceof RaftError) || error.code !== 'INVALID_ARGUMENT') throw error;
     const current = await waitForKey(room);
     if (current === key) throw error;

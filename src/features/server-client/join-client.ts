@@ -6,7 +6,7 @@ import { otherUserError } from '../../host/other-user.ts';
 import type { HostSigner } from '../../identity/host-keys.ts';
 import { TokenFailure } from '../../transport/signaling/access-token.ts';
 import type { TokenOptions } from '../../transport/transport.ts';
-import { type JoinAnswer, type JoinRequest, sealJoinRequest } from './join-messages.ts';
+import { type JoinAnswer, type JoinRequest, encryptJoinRequest } from './join-messages.ts';
 import { postToServer } from './server-request.ts';
 
 export interface JoinTarget {
@@ -63,9 +63,9 @@ export async function requestJoin(
   const cancel = new AbortController();
   const abort = (): void => cancel.abort();
   const send = async (): Promise<JoinOutcome> => {
-    const sealed = await sealJoinRequest(serverKey, name, device, request).catch(() => null);
-    if (sealed === null) return refused('invalid', 'INVALID_ARGUMENT', "the key in the server's address is damaged");
-    const { body, open } = sealed;
+    const encrypted = await encryptJoinRequest(serverKey, name, device, request).catch(() => null);
+    if (encrypted === null) return refused('invalid', 'INVALID_ARGUMENT', "the key in the server's address is damaged");
+    const { body, open } = encrypted;
     return outcomeOf(
       await postToServer({ signaling, route: 'join', body, options, clock, fetch, signal: cancel.signal }),
       open,
@@ -91,14 +91,14 @@ function refused(code: string, errorCode: RaftErrorCode, message: string): JoinO
   return { kind: 'refused', code, error };
 }
 
-async function outcomeOf(response: Response, open: (sealed: string) => Promise<JoinAnswer>): Promise<JoinOutcome> {
+async function outcomeOf(response: Response, open: (encrypted: string) => Promise<JoinAnswer>): Promise<JoinOutcome> {
   const { status } = response;
   if (status === 204) return { kind: 'room' };
   const json: unknown = await response.json().catch(() => null);
-  const { sealed, isPublic, code, message } = (json ?? {}) as Readonly<Record<string, unknown>>;
+  const { sealed: answer, isPublic, code, message } = (json ?? {}) as Readonly<Record<string, unknown>>;
   if (isPublic === true) return { kind: 'room', isPublic };
-  if (typeof sealed === 'string') {
-    return open(sealed).then(
+  if (typeof answer === 'string') {
+    return open(answer).then(
       (answer) => ({ kind: 'admitted', answer }),
       () => ({ kind: 'unavailable' }),
     );

@@ -13,7 +13,7 @@ import type { DecodedInvite } from '../../identity/invite.ts';
 import { isInviteKey } from '../../identity/stored-keys.ts';
 import { type GroupId, type HostId, isGroupId, isMemberId, type NodeId, type PersonId } from '../../ids.ts';
 import { bufferBytes } from '../../realms.ts';
-import { openFromPage, sealForServer, type ServerKey } from './server-public-key.ts';
+import { openFromPage, encryptForServer, type ServerKey } from './server-public-key.ts';
 
 export interface JoinRequest {
   /** The member that the device has stored, if any. */
@@ -51,19 +51,19 @@ const cipherKey = (bytes: Uint8Array): Promise<CryptoKey> =>
  * Creates the body of a request, and the function that decrypts its response.
  * @throws RangeError if `serverKey` is not a valid key
  */
-export async function sealJoinRequest(
+export async function encryptJoinRequest(
   serverKey: string,
   name: string,
   device: HostSigner,
   { member, openAs, stored = null }: JoinRequest,
-): Promise<{ readonly body: Uint8Array<ArrayBuffer>; readonly open: (sealed: string) => Promise<JoinAnswer> }> {
+): Promise<{ readonly body: Uint8Array<ArrayBuffer>; readonly open: (encrypted: string) => Promise<JoinAnswer> }> {
   const replyKey = randomBytes(replyKeyBytes);
   const signed = [replyKey, member, openAs];
   const signature = await device.sign(statement(serverKey, name, signed));
   const open = async (text: string): Promise<JoinAnswer> => {
-    const sealed = fromBase64Url(text);
-    const iv = bufferSource(sealed.slice(0, ivBytes));
-    const bytes = bufferSource(sealed.slice(ivBytes));
+    const encrypted = fromBase64Url(text);
+    const iv = bufferSource(encrypted.slice(0, ivBytes));
+    const bytes = bufferSource(encrypted.slice(ivBytes));
     const plain = await subtle.decrypt({ name: 'AES-GCM', iv }, await cipherKey(replyKey), bytes);
     const fields = new FieldReader(decode(bufferBytes(plain), 1));
     const group = fields.text(isGroupId);
@@ -83,12 +83,12 @@ export async function sealJoinRequest(
       ...(mustDiscard && { mustDiscard }),
     };
   };
-  return { body: await sealForServer(serverKey, encode([device.publicKey, signature, ...signed, stored])), open };
+  return { body: await encryptForServer(serverKey, encode([device.publicKey, signature, ...signed, stored])), open };
 }
 
 export interface OpenedJoinRequest extends JoinRequest {
   readonly device: HostId;
-  readonly seal: (answer: JoinAnswer) => Promise<string>;
+  readonly encrypt: (answer: JoinAnswer) => Promise<string>;
 }
 
 /**
@@ -106,12 +106,12 @@ export async function openJoinRequest(key: ServerKey, name: string, body: Uint8A
   if (!(await verify(publicKey, signature, statement(key.publicKey, name, [replyKey, member, openAs])))) {
     throw new RangeError('the request is not signed by its device');
   }
-  const seal = async (answer: JoinAnswer): Promise<string> => {
+  const encrypt = async (answer: JoinAnswer): Promise<string> => {
     const { group, access, key: invite, user, isMemberRemoved, mustDiscard = false, isReplaced } = answer;
     const iv = bufferSource(randomBytes(ivBytes));
     const plain = bufferSource(encode([group, access, invite ?? null, user, isMemberRemoved, mustDiscard, isReplaced]));
-    const sealed = await subtle.encrypt({ name: 'AES-GCM', iv }, await cipherKey(replyKey), plain);
-    return toBase64Url(Uint8Array.of(...iv, ...new Uint8Array(sealed)));
+    const encrypted = await subtle.encrypt({ name: 'AES-GCM', iv }, await cipherKey(replyKey), plain);
+    return toBase64Url(Uint8Array.of(...iv, ...new Uint8Array(encrypted)));
   };
-  return { device: await hostIdOf(bufferSource(publicKey)), member, openAs, stored, seal };
+  return { device: await hostIdOf(bufferSource(publicKey)), member, openAs, stored, encrypt };
 }

@@ -24,7 +24,7 @@ const keyText = /^[A-Za-z0-9]{43}$/;
 /** The size of an uncompressed P-256 public key, as Web Crypto exports it: the byte 4, then x and y. */
 const pointBytes = 65;
 const secretBits = 256;
-const sealingKeyBytes = 32;
+const encryptionKeyBytes = 32;
 /** A constant IV, which is safe because each derived key encrypts only one message. */
 const onlyIv = new Uint8Array(12);
 
@@ -70,7 +70,7 @@ export async function makeServerKey(): Promise<ServerKey> {
 }
 
 /** Derives the AES-GCM key for one message to the server, using ECDH. `point` is the sender's ephemeral public key. */
-async function sealingKey(
+async function encryptionKey(
   own: CryptoKey,
   other: CryptoKey,
   point: Uint8Array,
@@ -78,7 +78,7 @@ async function sealingKey(
   use: 'encrypt' | 'decrypt',
 ): Promise<CryptoKey> {
   const secret = await subtle.deriveBits({ name: 'ECDH', public: other }, own, secretBits);
-  const key = await derive(new Uint8Array(secret), point, `flotilla for the server ${publicKey}`, sealingKeyBytes);
+  const key = await derive(new Uint8Array(secret), point, `flotilla for the server ${publicKey}`, encryptionKeyBytes);
   return subtle.importKey('raw', bufferSource(key), 'AES-GCM', false, [use]);
 }
 
@@ -86,16 +86,16 @@ async function sealingKey(
  * Encrypts bytes so that only the server with this public key can decrypt them.
  * @throws RangeError if `publicKey` is not a valid server key
  */
-export async function sealForServer(publicKey: string, bytes: Uint8Array): Promise<Uint8Array<ArrayBuffer>> {
+export async function encryptForServer(publicKey: string, bytes: Uint8Array): Promise<Uint8Array<ArrayBuffer>> {
   const jwk = { kty: 'EC', crv: curve.namedCurve, x: publicKey, y: evenY(publicKey) };
   const server = await subtle.importKey('jwk', jwk, curve, false, []);
   const fresh = await subtle.generateKey(curve, false, ['deriveBits']);
   const point = bufferBytes(await subtle.exportKey('raw', fresh.publicKey));
-  const key = await sealingKey(fresh.privateKey, server, point, publicKey, 'encrypt');
-  const sealed = bufferBytes(await subtle.encrypt({ name: 'AES-GCM', iv: onlyIv }, key, bufferSource(bytes)));
-  const message = new Uint8Array(pointBytes + sealed.byteLength);
+  const key = await encryptionKey(fresh.privateKey, server, point, publicKey, 'encrypt');
+  const encrypted = bufferBytes(await subtle.encrypt({ name: 'AES-GCM', iv: onlyIv }, key, bufferSource(bytes)));
+  const message = new Uint8Array(pointBytes + encrypted.byteLength);
   message.set(point);
-  message.set(sealed, pointBytes);
+  message.set(encrypted, pointBytes);
   return message;
 }
 
@@ -103,19 +103,19 @@ export async function sealForServer(publicKey: string, bytes: Uint8Array): Promi
 const privateKeys = new WeakMap<ServerKey, CryptoKey>();
 
 /**
- * Decrypts a message that `sealForServer` has encrypted for this server.
+ * Decrypts a message that `encryptForServer` has encrypted for this server.
  * @throws RangeError if it was encrypted for another key or is corrupt
  */
-export async function openFromPage(serverKey: ServerKey, sealed: Uint8Array): Promise<Uint8Array> {
+export async function openFromPage(serverKey: ServerKey, encrypted: Uint8Array): Promise<Uint8Array> {
   const { publicKey, privateKey } = serverKey;
   const jwk = { kty: 'EC', crv: curve.namedCurve, x: publicKey, y: evenY(publicKey), d: privateKey };
   const own = privateKeys.get(serverKey) ?? (await subtle.importKey('jwk', jwk, curve, false, ['deriveBits']));
   privateKeys.set(serverKey, own);
   try {
-    const point = bufferSource(sealed.subarray(0, pointBytes));
+    const point = bufferSource(encrypted.subarray(0, pointBytes));
     const fresh = await subtle.importKey('raw', point, curve, false, []);
-    const key = await sealingKey(own, fresh, point, publicKey, 'decrypt');
-    const bytes = bufferSource(sealed.subarray(pointBytes));
+    const key = await encryptionKey(own, fresh, point, publicKey, 'decrypt');
+    const bytes = bufferSource(encrypted.subarray(pointBytes));
     return bufferBytes(await subtle.decrypt({ name: 'AES-GCM', iv: onlyIv }, key, bytes));
   } catch (cause) {
     throw new RangeError("the message was not encrypted for this server's key", { cause });

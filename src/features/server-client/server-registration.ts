@@ -9,7 +9,7 @@ import type { HostingStatus } from '../../group/status.ts';
 import { Backoff } from '../../retry.ts';
 import { notHosted, refusedBy } from './hosting-refusal.ts';
 import { PolicyFailure } from './policy-fallback.ts';
-import { sealForServer } from './server-public-key.ts';
+import { encryptForServer } from './server-public-key.ts';
 import { postToServer } from './server-request.ts';
 import { TokenFailure } from '../../transport/signaling/access-token.ts';
 import type { TokenOptions } from '../../transport/transport.ts';
@@ -50,7 +50,7 @@ export function registerWithServer(
   let stopTimer = (): void => undefined;
 
   const post = async ({ signal }: AbortController): Promise<HostingStatus> => {
-    const body = await sealForServer(key, new TextEncoder().encode(invite));
+    const body = await encryptForServer(key, new TextEncoder().encode(invite));
     const response = await postToServer({ signaling, route: 'keep', body, options, clock, fetch, signal });
     if (response.status === 404) warnOfMissingRoute(options);
     return response.ok ? { isHosted: true, problem: null } : refusedBy(response);

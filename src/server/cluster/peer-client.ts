@@ -90,7 +90,7 @@ export class PeerClient implements LeasePeers {
     if (!isRepeatable) this.#sessions.delete(target.process);
     return this.#inSession(target, async ({ cipher, challenge }) => {
       const id = newId();
-      const body = await cipher.seal(`body ${id}`, argument);
+      const body = await cipher.encrypt(`body ${id}`, argument);
       const head = { kind: 'call', id, bodyBytes: body.byteLength, challenge, call, ...target.destination } as const;
       const answer = await this.#exchange(target, cipher, head, body, isRepeatable);
       if (answer.kind === 'error') throw decodeError(answer);
@@ -124,7 +124,7 @@ export class PeerClient implements LeasePeers {
     return this.#inSession(target, async ({ cipher, challenge }) => {
       const head: RequestHead = { id: newId(), bodyBytes: 0, challenge, ...target.destination, ...socket };
       const { address, deadline } = target;
-      return dial({ address, head: toBase64Url(await cipher.seal('head', head)), signal: deadline });
+      return dial({ address, head: toBase64Url(await cipher.encrypt('head', head)), signal: deadline });
     });
   }
 
@@ -156,7 +156,7 @@ export class PeerClient implements LeasePeers {
     body: Uint8Array,
     isRepeatable: boolean,
   ): Promise<Answer> {
-    const request = { address, signal, head: toBase64Url(await cipher.seal('head', head)) };
+    const request = { address, signal, head: toBase64Url(await cipher.encrypt('head', head)) };
     const response = await this.#transport.post(request, body, isRepeatable);
     if (response.kind !== 'done') return signal.aborted ? { ...response, why: messageOf(signal.reason) } : response;
     return cipher.open(`answer ${head.id}`, response.value).then(

@@ -78,20 +78,20 @@ export class PeerCipher {
     );
   }
 
-  async seal(purpose: Purpose, value: unknown): Promise<Uint8Array> {
+  async encrypt(purpose: Purpose, value: unknown): Promise<Uint8Array> {
     const iv = randomBytes(ivBytes);
     const plain = bufferSource(encode(value));
     const encrypted = await subtle.encrypt(parametersOf(iv, purpose), await this.#key, plain);
-    const sealed = new Uint8Array(ivBytes + encrypted.byteLength);
-    sealed.set(iv);
-    sealed.set(new Uint8Array(encrypted), ivBytes);
-    return sealed;
+    const message = new Uint8Array(ivBytes + encrypted.byteLength);
+    message.set(iv);
+    message.set(new Uint8Array(encrypted), ivBytes);
+    return message;
   }
 
-  /** Rejects unless a process with the server key has sealed the message, for this target and purpose. */
-  async open(purpose: Purpose, sealed: Uint8Array): Promise<unknown> {
-    const iv = sealed.subarray(0, ivBytes);
-    const encrypted = bufferSource(sealed.subarray(ivBytes));
+  /** Rejects unless a process with the server key has encrypted the message, for this target and purpose. */
+  async open(purpose: Purpose, message: Uint8Array): Promise<unknown> {
+    const iv = message.subarray(0, ivBytes);
+    const encrypted = bufferSource(message.subarray(ivBytes));
     return decode(new Uint8Array(await subtle.decrypt(parametersOf(iv, purpose), await this.#key, encrypted)));
   }
 }

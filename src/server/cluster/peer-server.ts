@@ -35,10 +35,10 @@ export class PeerServer {
   }
 
   /** Returns the head of a request, or null if it is forged, for another process, expired or replayed. */
-  async verify(sealed: string): Promise<RequestHead | null> {
+  async verify(encrypted: string): Promise<RequestHead | null> {
     let head: RequestHead;
     try {
-      head = (await this.#cipher.open('head', fromBase64Url(sealed))) as RequestHead;
+      head = (await this.#cipher.open('head', fromBase64Url(encrypted))) as RequestHead;
     } catch {
       return null;
     }
@@ -55,9 +55,9 @@ export class PeerServer {
 
   /** Runs a verified request, and returns the body of its response. Returns null if `body` does not belong to it. */
   async answer(head: RequestHead, body: Uint8Array): Promise<Uint8Array | null> {
-    const seal = (answer: Answer): Promise<Uint8Array> => this.#cipher.seal(`answer ${head.id}`, answer);
-    if (head.kind === 'hello') return seal({ kind: 'done', value: this.#currentChallenge() });
-    if (head.kind === 'lease') return seal(await this.#lease(head.process));
+    const encrypt = (answer: Answer): Promise<Uint8Array> => this.#cipher.encrypt(`answer ${head.id}`, answer);
+    if (head.kind === 'hello') return encrypt({ kind: 'done', value: this.#currentChallenge() });
+    if (head.kind === 'lease') return encrypt(await this.#lease(head.process));
     if (head.kind !== 'call') return null;
     let argument: unknown;
     try {
@@ -65,7 +65,7 @@ export class PeerServer {
     } catch {
       return null;
     }
-    return seal(await this.#call(head, head.call, argument as CallArgument<CallKind>));
+    return encrypt(await this.#call(head, head.call, argument as CallArgument<CallKind>));
   }
 
   #currentChallenge(): string {

@@ -3,7 +3,7 @@ import { Buffer } from 'node:buffer';
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { invalid } from '../../arguments.ts';
 import type { RaftError } from '../../errors.ts';
-import { openFromPage, sealForServer, type ServerKey } from '../../features/server-client/server-public-key.ts';
+import { openFromPage, encryptForServer, type ServerKey } from '../../features/server-client/server-public-key.ts';
 import { keyVariable, parseKey } from '../hosting/catalog/key-secret.ts';
 import type { ObjectNamespace } from './workers-runtime.ts';
 
@@ -34,7 +34,7 @@ export async function checkedKeyOf(env: unknown): Promise<ServerKey> {
   const key = keyOf(env);
   if (checked?.publicKey === key.publicKey && checked.privateKey === key.privateKey) return checked;
   try {
-    await openFromPage(key, await sealForServer(key.publicKey, new Uint8Array(1)));
+    await openFromPage(key, await encryptForServer(key.publicKey, new Uint8Array(1)));
   } catch {
     throw keyError('malformed');
   }

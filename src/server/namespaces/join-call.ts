@@ -86,7 +86,7 @@ async function admit(
   { user, role, name = '' }: Account & { readonly user: PersonId },
   request: OpenedJoinRequest,
 ): Promise<PageResponse> {
-  const { device, member, openAs, seal } = request;
+  const { device, member, openAs, encrypt } = request;
   // Without a quorum, the steps below time out. The recovery still needs this device's log (P26).
   (await deps.groups.load(id))?.recovery.authorized(device, { user, role }, member !== null || openAs !== null);
   const current = await load(deps, id);
@@ -121,7 +121,7 @@ async function admit(
   }
   const isMemberRemoved = member !== null && exclusionOf(replica.member.configuration, member) === 'removed';
   const isReplaced = reportIfReplaced(deps, request);
-  return { status: 200, json: { sealed: await seal({ group: id, user, isMemberRemoved, isReplaced, ...grant }) } };
+  return { status: 200, json: { sealed: await encrypt({ group: id, user, isMemberRemoved, isReplaced, ...grant }) } };
 }
 
 /**

@@ -55,9 +55,9 @@ export async function keep(
   try {
     invite = decodeInvite(new TextDecoder().decode(await openFromPage(key, body)));
   } catch (error) {
-    const isSealed = error instanceof RaftError && error.code === 'INVALID_INVITE';
+    const isDecrypted = error instanceof RaftError && error.code === 'INVALID_INVITE';
     return invalidRequest(
-      isSealed ? error.message : `the invite was ${refusalPhrases.otherKey}: check the key in the server's address`,
+      isDecrypted ? error.message : `the invite was ${refusalPhrases.otherKey}: check the key in the server's address`,
     );
   }
   if (accessKindOf(invite.access) !== 'full')

@@ -54,7 +54,7 @@ export async function handlePageRequest(request: Request, init: PageRequestInit)
 async function answer(request: Request, { access, name, incoming, deliver }: PageRequestInit): Promise<PageResponse> {
   const { method, headers } = request;
   const origin = headers.get('origin') ?? undefined;
-  if (method !== 'POST') return refusal(405, 'invalid', 'send the sealed invite with POST');
+  if (method !== 'POST') return refusal(405, 'invalid', 'send the encrypted invite with POST');
   if (!access.allowsOrigin(origin)) {
     return refusal(403, 'origin', `this server does not allow the origin ${String(origin)}`);
   }
@@ -64,7 +64,7 @@ async function answer(request: Request, { access, name, incoming, deliver }: Pag
     return refusal(401, 'token', 'this server requires an access token, and it is missing or wrong');
   }
   if (!(Number(headers.get('content-length') ?? Number.NaN) <= maxBytes))
-    return invalidRequest('the body is not a sealed invite: it is too long, or has no Content-Length');
+    return invalidRequest('the body is not an encrypted invite: it is too long, or has no Content-Length');
   const body = await request.arrayBuffer().catch(() => null);
   return body === null ? invalidRequest('the body is incomplete') : deliver({ visitor, body: new Uint8Array(body) });
 }

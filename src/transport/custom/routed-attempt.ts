@@ -1,6 +1,6 @@
 /**
  * Opens an end-to-end encrypted link to another host of a custom transport, and then carries that link. The offer and
- * the answer each have an ephemeral public key, as for a link to a server (`socket/message-seal.ts`). The answering
+ * the answer each have an ephemeral public key, as for a link to a server (`socket/message-cipher.ts`). The answering
  * side waits for the first message, because the offering side cannot decrypt anything before the answer has arrived.
  */
 import type { LinkPath } from '../link.ts';
@@ -8,7 +8,7 @@ import type { Connection } from '../network/connection.ts';
 import { NetworkLink } from '../network/network-link.ts';
 import type { AttemptFailure, AttemptInit, AttemptListener, LinkAttempt } from '../signaling/link-attempt.ts';
 import type { ConnectionSignal, TabOffer } from '../signaling/signals.ts';
-import { LinkKey, type MessageSeal } from '../socket/message-seal.ts';
+import { LinkKey, type MessageCipher } from '../socket/message-cipher.ts';
 import type { Payload } from './packets.ts';
 
 /** Starts the `channel` of a `TabOffer` that requests a link over a custom transport. The public key follows. */
@@ -33,7 +33,7 @@ export class RoutedAttempt implements LinkAttempt {
   readonly #listener: AttemptListener;
   readonly #key = LinkKey.make();
   readonly #stopTimer: () => void;
-  #seal: MessageSeal | null = null;
+  #cipher: MessageCipher | null = null;
   #link: NetworkLink | null = null;
   #isOver = false;
 
@@ -46,7 +46,7 @@ export class RoutedAttempt implements LinkAttempt {
     const detail = `the peer did not respond over the custom transport within ${timeouts.signaling} ms`;
     this.#stopTimer = clock.after(timeouts.signaling, () => this.end(detail, 'no-signaling'));
     this.#withKey(async (key) => {
-      if (!initiator) this.#seal = await key.sealWith('server', offer.slice(offerPrefix.length));
+      if (!initiator) this.#cipher = await key.cipherWith('server', offer.slice(offerPrefix.length));
       if (this.#isOver) return;
       listener.signal(
         initiator
@@ -63,41 +63,41 @@ export class RoutedAttempt implements LinkAttempt {
   signal(signal: ConnectionSignal | TabOffer): void {
     if (!this.initiator || signal.type !== 'socket-answer') return;
     this.#withKey(async (key) => {
-      const seal = await key.sealWith('page', signal.key);
-      if (this.#isOver || this.#seal !== null) return;
-      this.#seal = seal;
+      const cipher = await key.cipherWith('page', signal.key);
+      if (this.#isOver || this.#cipher !== null) return;
+      this.#cipher = cipher;
       // An empty message opens the other end.
-      this.#init.send({ kind: 'data', link: this.number, bytes: seal.seal(new Uint8Array()) });
-      this.#open(seal);
+      this.#init.send({ kind: 'data', link: this.number, bytes: cipher.encrypt(new Uint8Array()) });
+      this.#open(cipher);
     });
   }
 
   /** Handles an encrypted message of the link. */
-  received(sealed: Uint8Array): void {
-    if (this.#isOver || this.#seal === null) return;
+  received(encrypted: Uint8Array): void {
+    if (this.#isOver || this.#cipher === null) return;
     let message: Uint8Array;
     try {
-      message = this.#seal.open(sealed);
+      message = this.#cipher.open(encrypted);
     } catch {
       this.end('a message failed decryption: the channel has lost, reordered or modified messages');
       return;
     }
-    if (this.#link === null) this.#open(this.#seal);
+    if (this.#link === null) this.#open(this.#cipher);
     else this.#link.handleMessage(message);
   }
 
-  #open(seal: MessageSeal): void {
+  #open(cipher: MessageCipher): void {
     this.#stopTimer();
     const { send, clock } = this.#init;
     const connection: Connection = {
-      facts: { isReachable: true, binding: seal.binding, path: () => Promise.resolve(path) },
+      facts: { isReachable: true, binding: cipher.binding, path: () => Promise.resolve(path) },
       signal: () => undefined,
       destroy: () => this.#release(),
     };
     const channel = {
       send: (message: Uint8Array): void => {
         if (this.#isOver) throw new Error('the link has ended');
-        send({ kind: 'data', link: this.number, bytes: seal.seal(message) });
+        send({ kind: 'data', link: this.number, bytes: cipher.encrypt(message) });
       },
     };
     const link = new NetworkLink({ connection, channels: { control: channel, bulk: channel }, clock });

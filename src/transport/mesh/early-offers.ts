@@ -7,7 +7,7 @@
  * A host that finds no slot loses only the head start: it gets its offer when it responds.
  */
 import type { Clock } from '../../clock.ts';
-import type { HostRun } from '../../identity/signaling-seal.ts';
+import type { HostRun } from '../../identity/signaling-cipher.ts';
 import type { HostId } from '../../ids.ts';
 import type { SignalPath } from '../signaling/peer-discovery.ts';
 import type { MeshPeer } from './mesh-peer.ts';

@@ -7,16 +7,21 @@ import { allPeers, type FoundingWish, type PeerName } from '../../../signaling-s
 import { browserRequests } from '../../browser-requests.ts';
 import { pause } from '../../clock.ts';
 import type { HostSigner } from '../../identity/host-keys.ts';
-import { type HostRun, type SealFault, SignalingSeal } from '../../identity/signaling-seal.ts';
+import { type HostRun, type DecryptionFault, SignalingCipher } from '../../identity/signaling-cipher.ts';
 import type { GroupId, HostId } from '../../ids.ts';
 import { Backoff, retry } from '../../retry.ts';
 import { systemClock } from '../../system-clock.ts';
 import { RateLimit } from '../rate-limit.ts';
 import type { ConnectionProblem, SignalingTopic, SignalingState } from '../transport.ts';
 import type { SharedSocket, SignalingChannel } from './signaling-channel.ts';
-import { decodeSignalingMessage, encodeSignalingMessage, maxSealedLength, type SignalingMessage } from './signals.ts';
+import {
+  decodeSignalingMessage,
+  encodeSignalingMessage,
+  maxEncryptedLength,
+  type SignalingMessage,
+} from './signals.ts';
 
-/** The first and the longest delay before a message is sealed again. Web Crypto recovers in real time. */
+/** The first and the longest delay before a message is encrypted again. Web Crypto recovers in real time. */
 const firstRetryMs = 100;
 const longestRetryMs = 5000;
 
@@ -91,10 +96,10 @@ const maxSenders = 256;
 export class PeerDiscovery {
   readonly group: GroupId;
   readonly signalingUrl: string | null;
-  readonly dropped: Record<SealFault, number> = { 'not-sealed': 0, replayed: 0, 'for-another': 0 };
+  readonly dropped: Record<DecryptionFault, number> = { 'not-sealed': 0, replayed: 0, 'for-another': 0 };
   readonly #init: PeerDiscoveryInit;
   readonly topic: string;
-  readonly #seal: SignalingSeal;
+  readonly #cipher: SignalingCipher;
   readonly #listener: PeerDiscoveryListener;
   /**
    * Promise chains that preserve the order of outgoing and incoming messages, because WebCrypto operations may complete
@@ -102,8 +107,8 @@ export class PeerDiscovery {
    */
   #outgoing: Promise<void> = Promise.resolve();
   #incoming: Promise<void> = Promise.resolve();
-  #awaitingUnseal = 0;
-  #awaitingSeal = 0;
+  #awaitingDecryption = 0;
+  #awaitingEncryption = 0;
   /**
    * The rate limiters of individual senders, whole channels and relaying peers. The least recently used is evicted
    * first.
@@ -124,7 +129,7 @@ export class PeerDiscovery {
     this.signalingUrl = signalingUrl;
     this.#init = init;
     this.topic = signalingTopic.topic;
-    this.#seal = new SignalingSeal(signalingTopic, signer, run, nextMessage);
+    this.#cipher = new SignalingCipher(signalingTopic, signer, run, nextMessage);
     this.#listener = listener;
     this.#state = channels.server === undefined ? withoutServer : 'connecting';
   }
@@ -281,27 +286,27 @@ export class PeerDiscovery {
    */
   send(path: SignalPath, to: string | null, message: SignalingMessage | Promise<SignalingMessage>): void {
     // Bound the queue, because an invite holder can make us send hellos to any number of nonexistent hosts.
-    if (this.#awaitingSeal >= maxWaiting || this.#isStopped) return;
-    this.#awaitingSeal++;
+    if (this.#awaitingEncryption >= maxWaiting || this.#isStopped) return;
+    this.#awaitingEncryption++;
     this.#outgoing = this.#outgoing
-      .then(async () => this.#sealWithRetries(to, encodeSignalingMessage(await message)))
+      .then(async () => this.#encryptWithRetries(to, encodeSignalingMessage(await message)))
       // A rejection would drop all later messages too.
       .catch(() => null)
-      .then((sealed) => {
-        this.#awaitingSeal--;
-        if (this.#isStopped || sealed === null) return;
-        if (path.kind === 'mesh') this.#listener.relay(path, sealed);
-        else this.#init.channels[path.kind]?.relay(this.topic, path.name, sealed);
+      .then((encrypted) => {
+        this.#awaitingEncryption--;
+        if (this.#isStopped || encrypted === null) return;
+        if (path.kind === 'mesh') this.#listener.relay(path, encrypted);
+        else this.#init.channels[path.kind]?.relay(this.topic, path.name, encrypted);
       });
   }
 
-  /** Seals a message, and retries for as long as Web Crypto fails, because nothing would resend a lost hello. */
-  #sealWithRetries(to: string | null, text: string): Promise<string> {
-    const seal = (): Promise<string> => this.#seal.seal(to, text);
-    return seal().catch(() => {
+  /** Encrypts a message, and retries for as long as Web Crypto fails, because nothing would resend a lost hello. */
+  #encryptWithRetries(to: string | null, text: string): Promise<string> {
+    const encrypt = (): Promise<string> => this.#cipher.encrypt(to, text);
+    return encrypt().catch(() => {
       const delaysMs = new Backoff(firstRetryMs, longestRetryMs);
       const wait = (delayMs: number): Promise<void> => pause(systemClock, delayMs);
-      return browserRequests.track('crypto', retry({ delaysMs, wait, isTransient: () => !this.#isStopped }, seal));
+      return browserRequests.track('crypto', retry({ delaysMs, wait, isTransient: () => !this.#isStopped }, encrypt));
     });
   }
 
@@ -325,24 +330,24 @@ export class PeerDiscovery {
   }
 
   /** Decrypts an incoming message and delivers it to the listener. Drops it if it is invalid or exceeds a limit. */
-  receive(path: SignalPath, sealed: string): void {
-    if (this.#isStopped || sealed.length > maxSealedLength || !this.#isWithinLimits(path)) return;
-    if (this.#awaitingUnseal >= maxWaiting) return;
-    this.#awaitingUnseal++;
+  receive(path: SignalPath, encrypted: string): void {
+    if (this.#isStopped || encrypted.length > maxEncryptedLength || !this.#isWithinLimits(path)) return;
+    if (this.#awaitingDecryption >= maxWaiting) return;
+    this.#awaitingDecryption++;
     this.#incoming = this.#incoming
-      .then(() => this.#seal.unseal(sealed))
-      .then((unsealed) => {
-        this.#awaitingUnseal--;
+      .then(() => this.#cipher.decrypt(encrypted))
+      .then((decrypted) => {
+        this.#awaitingDecryption--;
         if (this.#isStopped) return;
-        if (typeof unsealed === 'string') {
-          this.dropped[unsealed]++;
+        if (typeof decrypted === 'string') {
+          this.dropped[decrypted]++;
           return;
         }
-        const message = decodeSignalingMessage(unsealed.text);
-        const isForUs = unsealed.to !== null;
+        const message = decodeSignalingMessage(decrypted.text);
+        const isForUs = decrypted.to !== null;
         // Only a hello may be sent without a recipient.
         if (message === null || (!isForUs && message.kind !== 'hello')) this.dropped['not-sealed']++;
-        else this.#listener.messageReceived(path, unsealed.from, message, isForUs);
+        else this.#listener.messageReceived(path, decrypted.from, message, isForUs);
       });
   }
 }

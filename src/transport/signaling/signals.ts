@@ -67,7 +67,7 @@ export type SignalingMessage =
  * The maximum length of an encrypted signaling message, in characters. An offer with many candidates has a few
  * thousand.
  */
-export const maxSealedLength: number = 16 * 1024;
+export const maxEncryptedLength: number = 16 * 1024;
 
 const maxChannelLength = 128;
 const maxTokenLength = 2048;

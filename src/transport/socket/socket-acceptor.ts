@@ -1,12 +1,12 @@
 /**
  * Accepts a server's incoming WebSocket links. A client opens a channel on its signaling WebSocket if it can. Otherwise
- * the server sends it a single-use ticket in an encrypted signal (`sealed-connection.ts`), and the client opens another
+ * the server sends it a single-use ticket in an encrypted signal (`encrypted-connection.ts`), and the client opens another
  * WebSocket with that ticket. Created by `flotilla serve`.
  */
 import type { LinkReceiver } from '../../../signaling-server/protocol.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';
 import { randomBytes } from '../../identity/crypto.ts';
-import type { LinkCipher } from './message-seal.ts';
+import type { LinkCipher } from './message-cipher.ts';
 import { SocketChannel } from './socket-channel.ts';
 
 /** The subset of the WebSocket API that browsers, the `ws` package and edge runtimes have in common. */

@@ -12,12 +12,12 @@ export interface SocketDeps {
 
 export function socketConnect({ open, acceptor: door, webRtc: otherwise = null }: SocketDeps): Connect {
   // Load the cipher lazily, because most pages never connect to a server.
-  const sealed = deferredConnect(async () => {
-    const { SealedConnection } = await import('./sealed-connection.ts');
+  const encrypted = deferredConnect(async () => {
+    const { EncryptedConnection } = await import('./encrypted-connection.ts');
     return (initiator, _configuration, listener, _kind, signalingUrl = null, shared) =>
-      new SealedConnection(open, initiator ? null : (door ?? null), signalingUrl, listener, shared);
+      new EncryptedConnection(open, initiator ? null : (door ?? null), signalingUrl, listener, shared);
   });
-  const connect: Connect = (...call) => (call[3] === 'socket' || otherwise === null ? sealed : otherwise)(...call);
+  const connect: Connect = (...call) => (call[3] === 'socket' || otherwise === null ? encrypted : otherwise)(...call);
   const way = door !== undefined ? 'door' : otherwise !== null ? 'webrtc' : 'dial';
   return Object.assign(connect, { way } as const);
 }

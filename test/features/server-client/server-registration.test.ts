@@ -16,8 +16,8 @@ afterEach(() => void http?.close());
 async function startServer(key: ServerKey, answers: (readonly [status: number, body: string])[]) {
   const kept: string[] = [];
   const server = createServer((request, response) => {
-    void buffer(request).then(async (sealed) => {
-      const invite = new TextDecoder().decode(await openFromPage(key, sealed));
+    void buffer(request).then(async (encrypted) => {
+      const invite = new TextDecoder().decode(await openFromPage(key, encrypted));
       kept.push(`${request.method} ${request.url} ${request.headers['content-type']} ${invite}`);
       const [status, body] = answers.shift() ?? [204, ''];
       response.writeHead(status).end(body === '' ? undefined : body);

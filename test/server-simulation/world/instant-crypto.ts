@@ -138,8 +138,8 @@ function encrypt({ iv, additionalData }: Parameters, { secret }: SimKey, plain: 
   return copy(Buffer.concat([cipher.update(view(plain)), cipher.final(), cipher.getAuthTag()]));
 }
 
-function decrypt({ iv, additionalData }: Parameters, { secret }: SimKey, sealed: Source): ArrayBuffer {
-  const bytes = view(sealed);
+function decrypt({ iv, additionalData }: Parameters, { secret }: SimKey, encrypted: Source): ArrayBuffer {
+  const bytes = view(encrypted);
   const cipher = createDecipheriv('aes-256-gcm', secret, view(iv)).setAAD(view(additionalData));
   cipher.setAuthTag(bytes.subarray(-tagBytes));
   return copy(Buffer.concat([cipher.update(bytes.subarray(0, -tagBytes)), cipher.final()]));

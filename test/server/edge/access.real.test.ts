@@ -1,7 +1,7 @@
 /** What a Worker with `flotilla/edge` refuses, in workerd: clients, limits and mistakes in its configuration. */
 import { expect, test } from 'vitest';
 import { generateKey } from '../../../src/server/edge/index.ts';
-import { sealForServer } from '../../../src/features/server-client/server-public-key.ts';
+import { encryptForServer } from '../../../src/features/server-client/server-public-key.ts';
 import { list } from './machines.ts';
 import { browser, dial } from './pages.ts';
 import { bundleOf, Workerd } from './workerd.ts';
@@ -73,7 +73,7 @@ test('enforces the limits on connections, messages and groups', async () => {
   const [, key = ''] = (await workerd.address('/sync/g/rooms')).split('#');
   const host = await browser();
   const register = async (): Promise<number> => {
-    const body = await sealForServer(key, new TextEncoder().encode((await host.create(list, null)).invite));
+    const body = await encryptForServer(key, new TextEncoder().encode((await host.create(list, null)).invite));
     return (await fetch(workerd.at('/sync/g/rooms/keep'), { method: 'POST', body })).status;
   };
   expect([await register(), await register(), await register()]).toEqual([204, 204, 403]);

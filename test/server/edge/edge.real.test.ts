@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { decode } from '@msgpack/msgpack';
 import { expect, onTestFinished, test } from 'vitest';
-import { sealForServer } from '../../../src/features/server-client/server-public-key.ts';
+import { encryptForServer } from '../../../src/features/server-client/server-public-key.ts';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
 import { decodeInvite, encodeInvite, signalingOf } from '../../../src/identity/invite.ts';
 import { openRoom } from '../../../src/node/index.ts';
@@ -262,7 +262,7 @@ test.each(['3c4d2b2', 'c04ba8e1'])('objects of the example of %s keep their data
   const moved = (address: string): string => address.replace(/:\d+\//, `:${workerd.port}/sync/`);
   const register = async (address: string, invite: string): Promise<number> => {
     const [url = '', key = ''] = address.replace(/^ws/, 'http').split('#');
-    const body = await sealForServer(key, new TextEncoder().encode(invite));
+    const body = await encryptForServer(key, new TextEncoder().encode(invite));
     return (await fetch(`${url}/keep`, { method: 'POST', body })).status;
   };
   // A visit that stores no group must not delete the object's key.
@@ -285,7 +285,7 @@ test('hosts a group that a page registers over a WebSocket', async () => {
   const address = await workerd.address('/g/board');
   const [url = '', key = ''] = address.split('#');
   const { invite } = await createHosted(address);
-  const body = await sealForServer(key, new TextEncoder().encode(invite));
+  const body = await encryptForServer(key, new TextEncoder().encode(invite));
   expect((await requestOverSocket(`${url}/keep`, body))?.status).toBe(204);
   expect((await requestOverSocket(`${url}/keep`, body.slice(1)))?.status).toBe(400);
 });

@@ -8,7 +8,7 @@ import { acceptTokens } from '../../../signaling-server/operations/tokens.ts';
 import { protocolVersion } from '../../../signaling-server/protocol.ts';
 import { deriveCredentials, fullAccess } from '../../../src/identity/derived-keys.ts';
 import { encodeInvite, signalingOf } from '../../../src/identity/invite.ts';
-import { makeServerKey, sealForServer } from '../../../src/features/server-client/server-public-key.ts';
+import { makeServerKey, encryptForServer } from '../../../src/features/server-client/server-public-key.ts';
 import { startServer } from '../../../src/cli/standalone-server.ts';
 import { DirectoryStore } from '../../../src/server/stores/directory-store.ts';
 import { LevelDatabase } from '../../../src/storage/key-value/leveldb.ts';
@@ -38,8 +38,8 @@ async function start(options: Partial<SignalingServerOptions> = {}) {
   onTestFinished(() => server.close());
   const [url = '', key = ''] = server.address.split('#');
   const keepUrl = new URL('/keep', url.replace(/^ws/, 'http'));
-  const keep = async (invite: string, headers: Record<string, string> = {}, sealedFor = key): Promise<number> => {
-    const body = await sealForServer(sealedFor, new TextEncoder().encode(invite));
+  const keep = async (invite: string, headers: Record<string, string> = {}, encryptedFor = key): Promise<number> => {
+    const body = await encryptForServer(encryptedFor, new TextEncoder().encode(invite));
     const response = await fetch(keepUrl, { method: 'POST', headers, body });
     await response.arrayBuffer();
     return response.status;

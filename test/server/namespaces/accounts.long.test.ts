@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { sealForServer } from '../../../src/features/server-client/server-public-key.ts';
-import { sealJoinRequest } from '../../../src/features/server-client/join-messages.ts';
+import { encryptForServer } from '../../../src/features/server-client/server-public-key.ts';
+import { encryptJoinRequest } from '../../../src/features/server-client/join-messages.ts';
 import { hostSigner } from '../../../src/identity/host-keys.ts';
 import type { PersonId } from '../../../src/ids.ts';
 import { openRoom } from '../../../src/node/index.ts';
@@ -117,9 +117,9 @@ test('refuses a request that is signed for another namespace, and the registrati
     (await fetch(server.at(path), { method: 'POST', body, headers: { authorization: 'Bearer reader:ann' } })).status;
   const device = await hostSigner(await newBrowser());
   const bodyFor = async (name: string) =>
-    (await sealJoinRequest(key, name, device, { member: null, openAs: null })).body;
+    (await encryptJoinRequest(key, name, device, { member: null, openAs: null })).body;
   expect(await post('/sync/g/board/join', await bodyFor('other'))).toBe(400);
-  expect(await post('/sync/g/board/join', await sealForServer(key, Uint8Array.of(1)))).toBe(400);
+  expect(await post('/sync/g/board/join', await encryptForServer(key, Uint8Array.of(1)))).toBe(400);
   expect(await post('/sync/g/board/join', await bodyFor('board'))).toBe(200);
   expect(await post('/sync/g/other/keep', await bodyFor('other'))).toBe(403);
 });

@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import type { Peer } from '../../../signaling-server/topics.ts';
 import type { Credentials } from '../../../src/identity/derived-keys.ts';
-import { messageCounter, SignalingSeal } from '../../../src/identity/signaling-seal.ts';
+import { messageCounter, SignalingCipher } from '../../../src/identity/signaling-cipher.ts';
 import type { GroupId } from '../../../src/ids.ts';
 import { ServerTopics } from '../../../src/server/hosting/connections/server-topics.ts';
 import { systemClock } from '../../../src/system-clock.ts';
@@ -41,8 +41,8 @@ test('a group at its limit of 512 peers does not block the peers of another grou
 
   let visitors = 0;
   const visit = async (credentials: Credentials): Promise<void> => {
-    const seal = new SignalingSeal(credentials, await newSigner(), 'visit', messageCounter());
-    const hello = await seal.seal(run, encodeSignalingMessage({ kind: 'hello', answerMe: false }));
+    const cipher = new SignalingCipher(credentials, await newSigner(), 'visit', messageCounter());
+    const hello = await cipher.encrypt(run, encodeSignalingMessage({ kind: 'hello', answerMe: false }));
     const visitor: Peer = {
       name: `visitor ${++visitors}`,
       address: 'a browser',

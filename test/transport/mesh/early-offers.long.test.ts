@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket as NodeWebSocket } from 'ws';
 import { createSignalingServer } from '../../../signaling-server/index.ts';
 import type { HostSigner } from '../../../src/identity/host-keys.ts';
-import { messageCounter, SignalingSeal } from '../../../src/identity/signaling-seal.ts';
+import { messageCounter, SignalingCipher } from '../../../src/identity/signaling-cipher.ts';
 import { nodeConnection } from '../../../src/node/node-connection.ts';
 import { systemClock } from '../../../src/system-clock.ts';
 import { Mesh, type MeshDeps } from '../../../src/transport/mesh/mesh.ts';
@@ -87,7 +87,7 @@ async function start(deps: Partial<MeshDeps> = {}, entry: Partial<GroupEntry> = 
   async function dial(run = 'run') {
     const client = new SignalingClient(server.url, openWebSocket, systemClock);
     onTestFinished(() => client.close());
-    const reader = new SignalingSeal(credentials, smaller, run, numbers);
+    const reader = new SignalingCipher(credentials, smaller, run, numbers);
     const received: SignalingMessage[] = [];
     let present: readonly string[] = [];
     client.join(credentials.topic, {
@@ -96,7 +96,7 @@ async function start(deps: Partial<MeshDeps> = {}, entry: Partial<GroupEntry> = 
       peerLeft: () => undefined,
       stateChanged: () => undefined,
       relayed: (_from, data) =>
-        void reader.unseal(data).then((opened) => {
+        void reader.decrypt(data).then((opened) => {
           const message = typeof opened === 'string' ? null : decodeSignalingMessage(opened.text);
           if (message !== null) received.push(message);
         }),
@@ -104,8 +104,11 @@ async function start(deps: Partial<MeshDeps> = {}, entry: Partial<GroupEntry> = 
     await until(() => present.length > 0, 'the other join');
     const hellos = () => received.filter(({ kind }) => kind === 'hello').length;
     const send = async (by: HostSigner, to: string | null, hello: Hello): Promise<void> => {
-      const sealed = await new SignalingSeal(credentials, by, run, numbers).seal(to, encodeSignalingMessage(hello));
-      for (const name of present) client.relay(credentials.topic, name, sealed);
+      const encrypted = await new SignalingCipher(credentials, by, run, numbers).encrypt(
+        to,
+        encodeSignalingMessage(hello),
+      );
+      for (const name of present) client.relay(credentials.topic, name, encrypted);
     };
     return {
       close: () => client.close(),

@@ -8,7 +8,7 @@ import { WebSocket as NodeWebSocket } from 'ws';
 import { createSignalingServer, type SignalingServer } from '../../../signaling-server/index.ts';
 import { type Credentials, deriveCredentials } from '../../../src/identity/derived-keys.ts';
 import type { HostSigner } from '../../../src/identity/host-keys.ts';
-import { messageCounter, SignalingSeal } from '../../../src/identity/signaling-seal.ts';
+import { messageCounter, SignalingCipher } from '../../../src/identity/signaling-cipher.ts';
 import type { HostId } from '../../../src/ids.ts';
 import { nodeConnection } from '../../../src/node/node-connection.ts';
 import { systemClock } from '../../../src/system-clock.ts';
@@ -273,11 +273,11 @@ describe('hosts with an invite', { timeout: 60_000 }, () => {
 interface Talker {
   readonly answers: string[];
   /**
-   * Seals a message, sends it to all hosts of the topic, and returns the sealed text.
+   * Encrypts a message, sends it to all hosts of the topic, and returns the encrypted text.
    * @param to the id of the addressed instance (`run`); null for a hello to any host
    */
   say(to: string | null, message: SignalingMessage, by?: HostSigner): Promise<string>;
-  repeat(sealed: string): void;
+  repeat(encrypted: string): void;
 }
 
 async function speak(server: string, signer: HostSigner, run = 'talker'): Promise<Talker> {
@@ -285,7 +285,7 @@ async function speak(server: string, signer: HostSigner, run = 'talker'): Promis
   const { topic } = credentials;
   const client = new SignalingClient(server, openWebSocket, systemClock);
   closing.push(client);
-  const seals = new Map<HostSigner, SignalingSeal>();
+  const ciphers = new Map<HostSigner, SignalingCipher>();
   const answers: string[] = [];
   let present: readonly string[] | null = null;
   client.join(topic, {
@@ -296,18 +296,18 @@ async function speak(server: string, signer: HostSigner, run = 'talker'): Promis
     stateChanged: () => undefined,
   });
   await until(() => present !== null, 'the talker to be there');
-  const repeat = (sealed: string): void => {
-    for (const name of present ?? []) client.relay(topic, name, sealed);
+  const repeat = (encrypted: string): void => {
+    for (const name of present ?? []) client.relay(topic, name, encrypted);
   };
   return {
     answers,
     repeat,
     say: async (to, message, by = signer) => {
-      const seal = seals.get(by) ?? new SignalingSeal(credentials, by, run, messageCounter());
-      seals.set(by, seal);
-      const sealed = await seal.seal(to, encodeSignalingMessage(message));
-      repeat(sealed);
-      return sealed;
+      const cipher = ciphers.get(by) ?? new SignalingCipher(credentials, by, run, messageCounter());
+      ciphers.set(by, cipher);
+      const encrypted = await cipher.encrypt(to, encodeSignalingMessage(message));
+      repeat(encrypted);
+      return encrypted;
     },
   };
 }
@@ -338,8 +338,8 @@ describe('fake host identities', { timeout: 60_000 }, () => {
     await until(() => areLinked(a, impostor), 'the link');
     const signers = await Promise.all(Array.from({ length: 60 }, newSigner));
     for (const signer of signers) {
-      const seal = new SignalingSeal(credentials, signer, 'nowhere', messageCounter());
-      const data = await seal.seal(a.run, encodeSignalingMessage(hello));
+      const cipher = new SignalingCipher(credentials, signer, 'nowhere', messageCounter());
+      const data = await cipher.encrypt(a.run, encodeSignalingMessage(hello));
       impostor.links
         .get(a.signer.id)
         ?.send(encodeLinkFrame({ kind: 'Relayed', group, from: signer.id, data }), 'control');
@@ -363,8 +363,8 @@ describe('fake host identities', { timeout: 60_000 }, () => {
     for (const greeting of greetings) replayer.repeat(greeting);
     // An early offer and its candidates may be among the answers.
     const replies = async (): Promise<number> => {
-      const seal = new SignalingSeal(await credentialsOf(7), a.signer, 'talker', messageCounter());
-      const answers = await Promise.all(replayer.answers.map((answer) => seal.unseal(answer)));
+      const cipher = new SignalingCipher(await credentialsOf(7), a.signer, 'talker', messageCounter());
+      const answers = await Promise.all(replayer.answers.map((answer) => cipher.decrypt(answer)));
       return answers.filter((one) => typeof one !== 'string' && decodeSignalingMessage(one.text)?.kind === 'hello')
         .length;
     };

@@ -1,6 +1,6 @@
 /** Peer discovery stays within its limits under a flood of messages. */
 import { expect, test } from 'vitest';
-import { messageCounter } from '../../../src/identity/signaling-seal.ts';
+import { messageCounter } from '../../../src/identity/signaling-cipher.ts';
 import { PeerDiscovery, type SignalPath } from '../../../src/transport/signaling/peer-discovery.ts';
 import type { SignalingChannel } from '../../../src/transport/signaling/signaling-channel.ts';
 import type { SignalingMessage } from '../../../src/transport/signaling/signals.ts';

@@ -5,7 +5,7 @@ import { type Credentials, deriveCredentials, fullAccess } from '../../../src/id
 import { decodeInvite, encodeInvite } from '../../../src/identity/invite.ts';
 import { personalIdentity } from '../../../src/identity/personal-key.ts';
 import { newInviteKey } from '../../../src/features/access-control/keys/invite-key.ts';
-import { messageCounter, SignalingSeal } from '../../../src/identity/signaling-seal.ts';
+import { messageCounter, SignalingCipher } from '../../../src/identity/signaling-cipher.ts';
 import { wireMinor } from '../../../src/transport/wire-minors.ts';
 import {
   decodeFrame,
@@ -110,9 +110,9 @@ describe('the example secret of wire-format.md', () => {
     expect(topic).toBe(vectors.get('topic'));
   });
 
-  test('decrypts the documented sealed message', async () => {
-    const seal = new SignalingSeal(await credentials(), await newSigner(), 'run of the receiver', messageCounter());
-    expect(await seal.unseal(vectors.get('sealed') ?? '')).toEqual({
+  test('decrypts the documented encrypted message', async () => {
+    const cipher = new SignalingCipher(await credentials(), await newSigner(), 'run of the receiver', messageCounter());
+    expect(await cipher.decrypt(vectors.get('encrypted') ?? '')).toEqual({
       from: { host: '28KYJRxRMhtyZueNHBUcKw', run: 'run of the sender' },
       to: 'run of the receiver',
       text: '{"kind":"hello","answerMe":true}',

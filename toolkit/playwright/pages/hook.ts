@@ -100,7 +100,7 @@ const agent: PageAgent & TestingHook = {
     agent.setFaults(given);
   },
   addLayer(link, peer, clock) {
-    // Only a link to a server is bound to this kind of key. See `message-seal.ts`.
+    // Only a link to a server is bound to this kind of key. See `message-cipher.ts`.
     const isServer = link.binding.remote.startsWith('p-256 ');
     const layer = new FaultyLink(link, { clock, random, faults: faultsTo(peer, isServer), isOnlyLayer: isServer });
     layers.push({ peer, isServer, layer });

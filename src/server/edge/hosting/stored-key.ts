@@ -39,9 +39,9 @@ export class StoredKey {
   }
 
   /** Returns the key for which a page has encrypted a message, or the current one if there is no such key. */
-  async keyFor(sealed: Uint8Array): Promise<ServerKey> {
+  async keyFor(encrypted: Uint8Array): Promise<ServerKey> {
     for (const former of this.all().slice(1)) {
-      if ((await openFromPage(former, sealed).catch(() => null)) !== null) return former;
+      if ((await openFromPage(former, encrypted).catch(() => null)) !== null) return former;
     }
     return this.read();
   }

@@ -11,7 +11,7 @@ import { identityOf, type KeyBytes } from '../../../identity/host-keys.ts';
 import {
   makeServerKey,
   openFromPage,
-  sealForServer,
+  encryptForServer,
   type ServerKey,
 } from '../../../features/server-client/server-public-key.ts';
 import type { LevelDatabase } from '../../../storage/key-value/leveldb.ts';
@@ -44,7 +44,7 @@ export const withoutRepeats = (keys: readonly KeyText[]): readonly KeyText[] =>
 
 const serverKind: KeyKind = {
   name: 'server-key',
-  check: async (key) => openFromPage(key, await sealForServer(key.publicKey, new Uint8Array(1))),
+  check: async (key) => openFromPage(key, await encryptForServer(key.publicKey, new Uint8Array(1))),
 };
 const hostKind: KeyKind = { name: 'host-key', check: (key) => identityOf(bytesOfKey(key)) };
 

@@ -112,10 +112,10 @@ export class ArrivalQueue {
     if (batch.arrivals.delete(arrival)) this.#waiting--;
     if (batch.arrivals.size > 0) return;
     this.#batches.delete(batch);
-    this.#seal(batch);
+    this.#closeBatch(batch);
   }
 
-  #seal(batch: Batch): void {
+  #closeBatch(batch: Batch): void {
     if (this.#unstarted.get(batch.name) === batch) this.#unstarted.delete(batch.name);
   }
 
@@ -134,7 +134,7 @@ export class ArrivalQueue {
       const [batch] = this.#batches;
       const [arrival] = batch?.arrivals ?? [];
       if (batch === undefined || arrival === undefined) break;
-      this.#seal(batch);
+      this.#closeBatch(batch);
       this.#remove(batch, arrival);
       this.#turns.set(arrival, { startedAt: now, idleMs });
       arrival.start();

@@ -1,7 +1,7 @@
 /** The server's link cipher. Node's OpenSSL matches the output of the pages' cipher, and is faster for long data. */
 import { chacha20poly1305 } from '@noble/ciphers/chacha.js';
 import { createCipheriv, createDecipheriv, getCiphers } from 'node:crypto';
-import type { LinkCipher } from '../../../transport/socket/message-seal.ts';
+import type { LinkCipher } from '../../../transport/socket/message-cipher.ts';
 
 const algorithm = 'chacha20-poly1305';
 const tagBytes = 16;
@@ -15,10 +15,10 @@ const openSsl: LinkCipher = (key, nonce) => ({
     const encryption = createCipheriv(algorithm, key, nonce, options);
     return Buffer.concat([encryption.update(message), encryption.final(), encryption.getAuthTag()]);
   },
-  decrypt(sealed) {
+  decrypt(encrypted) {
     const decryption = createDecipheriv(algorithm, key, nonce, options);
-    decryption.setAuthTag(sealed.subarray(-tagBytes));
-    const message = decryption.update(sealed.subarray(0, -tagBytes));
+    decryption.setAuthTag(encrypted.subarray(-tagBytes));
+    const message = decryption.update(encrypted.subarray(0, -tagBytes));
     decryption.final();
     return message;
   },
@@ -29,7 +29,7 @@ const cipherFor = ({ byteLength }: Uint8Array): LinkCipher =>
 
 const cipher: LinkCipher = (key, nonce) => ({
   encrypt: (message) => cipherFor(message)(key, nonce).encrypt(message),
-  decrypt: (sealed) => cipherFor(sealed)(key, nonce).decrypt(sealed),
+  decrypt: (encrypted) => cipherFor(encrypted)(key, nonce).decrypt(encrypted),
 });
 
 /** Undefined if this build of Node lacks the algorithm, as in FIPS mode. */

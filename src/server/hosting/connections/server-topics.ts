@@ -20,7 +20,7 @@ import {
 } from '../../../../signaling-server/topics.ts';
 import { toBase64Url } from '../../../encoding/base64url.ts';
 import { randomBytes } from '../../../identity/crypto.ts';
-import type { HostRun } from '../../../identity/signaling-seal.ts';
+import type { HostRun } from '../../../identity/signaling-cipher.ts';
 import type { GroupId } from '../../../ids.ts';
 
 /** Resolves topics to groups, and loads them. */

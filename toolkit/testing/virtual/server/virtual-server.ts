@@ -86,7 +86,7 @@ export class VirtualServer implements ClusterServer {
     if (this.#process !== null) return;
     const { clock: world, time, wait } = this.#init;
     // Links import their cipher on demand, and virtual time must not pass while code loads.
-    await time.stopped(import('../../../../src/transport/socket/sealed-connection.ts'));
+    await time.stopped(import('../../../../src/transport/socket/encrypted-connection.ts'));
     const { startServer } = await time.stopped(import('./server-process.ts'));
     const clock = new ProcessClock(world.queue);
     clock.wallOffset += this.#wallOffsetMs;

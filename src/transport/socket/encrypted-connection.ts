@@ -13,13 +13,13 @@ import type { ConnectionSignal, SocketSignal } from '../signaling/signals.ts';
 import type { LaneChannel } from '../network/send-queue.ts';
 import type { CarriedLink, ConnectionFacts, ConnectionListener, Connection } from '../network/connection.ts';
 import type { SharedSocket } from '../signaling/signaling-channel.ts';
-import { LinkKey, type MessageSeal } from './message-seal.ts';
+import { LinkKey, type MessageCipher } from './message-cipher.ts';
 import type { OpenSocket, SocketAcceptor, WebSocketLike } from './socket-acceptor.ts';
 import { SocketChannel } from './socket-channel.ts';
 
 const isOpen = 1;
 
-export class SealedConnection implements Connection {
+export class EncryptedConnection implements Connection {
   readonly facts: ConnectionFacts;
   readonly #open: OpenSocket;
   readonly #listener: ConnectionListener;
@@ -27,7 +27,7 @@ export class SealedConnection implements Connection {
   readonly #acceptor: SocketAcceptor | null;
   readonly #signalingUrl: string | null;
   readonly #key: Promise<LinkKey>;
-  #seal: MessageSeal | null = null;
+  #cipher: MessageCipher | null = null;
   #socket: WebSocketLike | null = null;
   /** The channel that the client has opened for this link; null if it has none, and on the server. */
   #channel: SocketChannel | null = null;
@@ -68,7 +68,7 @@ export class SealedConnection implements Connection {
   }
 
   #describe(): ConnectionFacts {
-    const binding = (): ConnectionFacts['binding'] => this.#seal?.binding ?? noBinding;
+    const binding = (): ConnectionFacts['binding'] => this.#cipher?.binding ?? noBinding;
     const path = (): ReturnType<ConnectionFacts['path']> =>
       Promise.resolve({ kind: 'websocket', local: null, remote: this.#address, rttMs: null });
     return {
@@ -90,18 +90,18 @@ export class SealedConnection implements Connection {
   }
 
   signal(signal: ConnectionSignal): void {
-    if (this.#isOver || this.#seal !== null) return;
+    if (this.#isOver || this.#cipher !== null) return;
     if (signal.type === 'socket-answer' && this.#acceptor === null) this.#try(() => this.#dial(signal));
     if (signal.type === 'socket-offer') this.#try(() => this.#answerOffer(signal.key));
   }
 
   async #dial({ key, url }: SocketSignal): Promise<void> {
-    const seal = await (await this.#key).sealWith('page', key);
+    const cipher = await (await this.#key).cipherWith('page', key);
     if (this.#isOver || this.#socket !== null) return;
     if (url === '' && this.#channel !== null) {
       this.#address = this.#signalingUrl && new URL(this.#signalingUrl).host;
       this.#socket = this.#channel;
-      this.#attachSocket(this.#channel, seal);
+      this.#attachSocket(this.#channel, cipher);
       return;
     }
     // Without this check, any member could pose as a server and make this browser connect to a local network address.
@@ -116,7 +116,7 @@ export class SealedConnection implements Connection {
     const socket = this.#open(url);
     this.#address = advertised.host;
     this.#socket = socket;
-    socket.addEventListener('open', () => this.#attachSocket(socket, seal));
+    socket.addEventListener('open', () => this.#attachSocket(socket, cipher));
     this.#watch(socket, `could not open a WebSocket to ${this.#address}`);
   }
 
@@ -126,12 +126,12 @@ export class SealedConnection implements Connection {
    */
   async #answerOffer(theirs: string): Promise<void> {
     const key = await this.#key;
-    const seal = await key.sealWith('server', theirs, this.#acceptor?.cipher);
+    const cipher = await key.cipherWith('server', theirs, this.#acceptor?.cipher);
     if (this.#isOver || this.#acceptor === null) return;
     const take = (socket: WebSocketLike): void => {
       this.#socket = socket;
       this.#watch(socket, 'the WebSocket was closed');
-      this.#attachSocket(socket, seal);
+      this.#attachSocket(socket, cipher);
     };
     const channel = this.#acceptor.takeChannel(theirs);
     if (channel !== null) {
@@ -150,25 +150,25 @@ export class SealedConnection implements Connection {
     socket.addEventListener('error', () => undefined);
   }
 
-  #attachSocket(socket: WebSocketLike, seal: MessageSeal): void {
+  #attachSocket(socket: WebSocketLike, cipher: MessageCipher): void {
     if (this.#isOver) return;
-    this.#seal = seal;
+    this.#cipher = cipher;
     socket.binaryType = 'arraybuffer';
     const channel: LaneChannel = {
       send: (message) => {
         if (socket.readyState !== isOpen) throw new Error('the WebSocket is closed');
-        socket.send(seal.seal(message));
+        socket.send(cipher.encrypt(message));
       },
     };
     this.#link = this.#listener.opened({ control: channel, bulk: channel });
-    socket.addEventListener('message', ({ data }) => this.#handleMessage(seal, data));
+    socket.addEventListener('message', ({ data }) => this.#handleMessage(cipher, data));
   }
 
-  #handleMessage(seal: MessageSeal, data: unknown): void {
+  #handleMessage(cipher: MessageCipher, data: unknown): void {
     if (this.#isOver) return;
     let message: Uint8Array;
     try {
-      message = seal.open(bufferBytes(data as ArrayBuffer));
+      message = cipher.open(bufferBytes(data as ArrayBuffer));
     } catch {
       this.#ended('a message failed decryption: it was modified in transit');
       return;

@@ -17,7 +17,7 @@ import { bufferSource, publicKeyBytes, randomBytes, signatureBytes, verify } fro
 import { subtle } from './subtle.ts';
 import { hostIdOf, type HostSigner } from './host-keys.ts';
 
-const sealVersion = 2;
+const cipherVersion = 2;
 const ivBytes = 12;
 const maxRunLength = 64;
 /** The size of the replay window: messages on different routes may be reordered by up to this many sequence numbers. */
@@ -33,7 +33,7 @@ export interface HostRun {
   readonly run: string;
 }
 
-export interface Unsealed {
+export interface Decrypted {
   readonly from: HostRun;
   /** The receiver's instance id, or null for a greeting. */
   readonly to: string | null;
@@ -41,7 +41,7 @@ export interface Unsealed {
 }
 
 /** Why a message was dropped. */
-export type SealFault = 'not-sealed' | 'replayed' | 'for-another';
+export type DecryptionFault = 'not-sealed' | 'replayed' | 'for-another';
 
 const isRun = (text: string): text is string => text.length > 0 && text.length <= maxRunLength;
 const isText = (text: string): text is string => text.length <= 1_000_000;
@@ -54,7 +54,7 @@ export function messageCounter(): () => number {
   return () => ++count;
 }
 
-export class SignalingSeal {
+export class SignalingCipher {
   readonly #signer: HostSigner;
   readonly #run: string;
   readonly #topic: string;
@@ -66,10 +66,10 @@ export class SignalingSeal {
   /**
    * @param run the unique id of this instance of our host
    * @param nextNumber this instance's `messageCounter`. It must be shared, because peers also remember the numbers that
-   *   an earlier `SignalingSeal` used.
+   *   an earlier `SignalingCipher` used.
    */
   constructor(
-    { sealingKey, topic }: Pick<Credentials, 'sealingKey' | 'topic'>,
+    { encryptionKey, topic }: Pick<Credentials, 'encryptionKey' | 'topic'>,
     signer: HostSigner,
     run: string,
     nextNumber: () => number,
@@ -78,7 +78,7 @@ export class SignalingSeal {
     this.#signer = signer;
     this.#run = run;
     this.#topic = topic;
-    this.#key = sealingKey;
+    this.#key = encryptionKey;
     this.#additional = bufferSource(encode(['flotilla signaling', topic]));
   }
 
@@ -86,17 +86,17 @@ export class SignalingSeal {
    * Signs and encrypts a signaling message.
    * @param to the receiver's instance id, or null for a greeting
    */
-  async seal(to: string | null, text: string): Promise<string> {
+  async encrypt(to: string | null, text: string): Promise<string> {
     const iv = bufferSource(randomBytes(ivBytes));
     const signedFields = [this.#run, to, this.#nextNumber(), text] as const;
     const signature = await this.#signer.sign(this.#statement(...signedFields));
     const plain = bufferSource(encode([...signedFields, this.#signer.publicKey, signature]));
     const algorithm = { name: 'AES-GCM', iv, additionalData: this.#additional };
-    const sealed = bufferBytes(await subtle.encrypt(algorithm, this.#key, plain));
-    const message = new Uint8Array(1 + ivBytes + sealed.byteLength);
-    message[0] = sealVersion;
+    const encrypted = bufferBytes(await subtle.encrypt(algorithm, this.#key, plain));
+    const message = new Uint8Array(1 + ivBytes + encrypted.byteLength);
+    message[0] = cipherVersion;
     message.set(iv, 1);
-    message.set(sealed, 1 + ivBytes);
+    message.set(encrypted, 1 + ivBytes);
     return toBase64Url(message);
   }
 
@@ -105,10 +105,10 @@ export class SignalingSeal {
     return encode(['flotilla signal', this.#topic, run, to, number, text]);
   }
 
-  async unseal(sealed: string): Promise<Unsealed | SealFault> {
+  async decrypt(encrypted: string): Promise<Decrypted | DecryptionFault> {
     try {
-      const message = fromBase64Url(sealed);
-      if (message[0] !== sealVersion) return 'not-sealed';
+      const message = fromBase64Url(encrypted);
+      if (message[0] !== cipherVersion) return 'not-sealed';
       const iv = bufferSource(message.subarray(1, 1 + ivBytes));
       const algorithm = { name: 'AES-GCM', iv, additionalData: this.#additional };
       const plain = await subtle.decrypt(algorithm, this.#key, bufferSource(message.subarray(1 + ivBytes)));

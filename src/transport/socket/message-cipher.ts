@@ -43,15 +43,15 @@ export type LinkCipher = (
   nonce: Uint8Array,
 ) => Record<'encrypt' | 'decrypt', (bytes: Uint8Array) => Uint8Array>;
 
-export interface MessageSeal {
+export interface MessageCipher {
   /** The public keys of both ends. The link handshake authenticates them. */
   readonly binding: ChannelBinding;
-  seal(message: Uint8Array): Uint8Array<ArrayBuffer>;
+  encrypt(message: Uint8Array): Uint8Array<ArrayBuffer>;
   /**
    * Decrypts the next incoming message.
    * @throws Error if the message was modified, or is not the next in sequence
    */
-  open(sealed: Uint8Array): Uint8Array;
+  open(encrypted: Uint8Array): Uint8Array;
 }
 
 /** One end's ephemeral ECDH key pair, used for a single link. */
@@ -76,7 +76,7 @@ export class LinkKey {
    * @param theirs the remote end's public key, in base64url
    * @throws Error if the remote key is invalid
    */
-  async sealWith(end: SocketEnd, theirs: string, cipher: LinkCipher = chacha20poly1305): Promise<MessageSeal> {
+  async cipherWith(end: SocketEnd, theirs: string, cipher: LinkCipher = chacha20poly1305): Promise<MessageCipher> {
     const other = await subtle.importKey('raw', bufferSource(fromBase64Url(theirs)), curve, false, []);
     const secret = bufferBytes(await subtle.deriveBits({ name: 'ECDH', public: other }, this.#privateKey, secretBits));
     const [page, server] = end === 'page' ? [this.publicKey, theirs] : [theirs, this.publicKey];
@@ -88,8 +88,8 @@ export class LinkKey {
     const nextIn = countedNonces();
     return {
       binding: { local: `p-256 ${this.publicKey}`, remote: `p-256 ${theirs}` },
-      seal: (message) => bufferSource(cipher(out, nextOut()).encrypt(message)),
-      open: (sealed) => cipher(into, nextIn()).decrypt(sealed),
+      encrypt: (message) => bufferSource(cipher(out, nextOut()).encrypt(message)),
+      open: (encrypted) => cipher(into, nextIn()).decrypt(encrypted),
     };
   }
 }
