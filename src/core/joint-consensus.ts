@@ -18,7 +18,7 @@ import {
   leftJoint,
   membersOf,
 } from './configuration.ts';
-import { sealPair } from './two-voters.ts';
+import { confirmPair } from './two-voters.ts';
 import { confirmReads } from './read-index.ts';
 import type { Leader } from './role-state.ts';
 import type { RaftState } from './raft-state.ts';
@@ -109,7 +109,7 @@ function updateLeaderForConfiguration(replica: RaftState, leader: Leader, before
       ? (progress.catchUp ?? new CatchUp(log.lastIndex, replica.electionTicks))
       : null;
   }
-  sealPair(replica, leader, before);
+  confirmPair(replica, leader, before);
   advanceCommit(replica, leader);
   confirmReads(replica, leader);
   reconcileLeadershipTransfer(replica, leader);

@@ -64,7 +64,7 @@ export interface Leader {
   readonly reads: ReadRounds;
   transfer: Transfer | null;
   /** The leader of a two-voter group may commit without the other voter only after this index is committed (W1). */
-  sealIndex: Index;
+  pairIndex: Index;
   /**
    * In a two-voter group, whether the other voter missed the last quorum check, its link has closed since, or this
    * leader was elected without a response from it. It counts as offline only while its `recentlyActive` is also false.

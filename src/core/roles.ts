@@ -108,7 +108,7 @@ export function becomeLeader(replica: RaftState): void {
     reads: new ReadRounds(),
     transfer: null,
     // W4, W6: `hasBothVotes` means that the previous leader was already allowed to commit alone, so this one is too.
-    sealIndex: hasBothVotes ? 0 : log.lastIndex + 1,
+    pairIndex: hasBothVotes ? 0 : log.lastIndex + 1,
     isOtherSilent: hasBothVotes,
     leavingTicks: null,
   };

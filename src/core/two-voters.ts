@@ -38,7 +38,7 @@ export function neededToCommit(voters: number): number {
 
 /**
  * Updates the leader's two-voter state after a membership change takes effect. If the group has just become a two-voter
- * group, appends a no-op entry (`sealIndex`) that both voters must store before the leader may commit alone (W1). The
+ * group, appends a no-op entry (`pairIndex`) that both voters must store before the leader may commit alone (W1). The
  * danger is that the other voter has not applied the change yet: the voters of the previous configuration could then
  * elect it without this leader, and it would overwrite the entries committed alone. Storing the no-op also tells it
  * that the change is committed, so it no longer campaigns under the previous configuration (E16).
@@ -47,7 +47,7 @@ export function neededToCommit(voters: number): number {
  * leader can therefore add learners while the other voter is unresponsive. Nor is one needed if the leader was the only
  * voter, because no member could be elected without it.
  */
-export function sealPair(replica: RaftState, leader: Leader, before: Configuration): void {
+export function confirmPair(replica: RaftState, leader: Leader, before: Configuration): void {
   const { log, term, configuration } = replica;
   if (isPair(before) && isPair(configuration)) return;
   const other = otherVoterOfPair(replica);
@@ -59,9 +59,9 @@ export function sealPair(replica: RaftState, leader: Leader, before: Configurati
     progress.recentlyActive = false;
   }
   if (isOnlyVoter(before, replica.id)) return;
-  leader.sealIndex = log.lastIndex + 1;
+  leader.pairIndex = log.lastIndex + 1;
   if (other === null) return;
-  appendAsLeader(replica, leader, [{ index: leader.sealIndex, term, kind: 'empty', data: new Uint8Array(0) }]);
+  appendAsLeader(replica, leader, [{ index: leader.pairIndex, term, kind: 'empty', data: new Uint8Array(0) }]);
 }
 
 /**
@@ -83,7 +83,7 @@ export function decidesAlone(
   return rules.mayDecideAlone({
     isOtherSilent: assumeOtherSilent || isOtherSlow || (leader.isOtherSilent && progress?.recentlyActive !== true),
     commit: replica.log.commit,
-    sealIndex: leader.sealIndex,
+    sealIndex: leader.pairIndex,
   });
 }
 
@@ -142,7 +142,7 @@ export function roundConfirmedAlone(replica: RaftState, leader: Leader): number 
  */
 export function advanceVoteVersion(replica: RaftState, leader: Leader): Index | null {
   const { log, term, configuration, rules } = replica;
-  if (otherVoterOfPair(replica) === null || log.commit < leader.sealIndex) return null;
+  if (otherVoterOfPair(replica) === null || log.commit < leader.pairIndex) return null;
   if (!rules.knowsCommit({ commitTerm: log.termAt(log.commit), term })) return null;
   const isServer = !replica.options.leavesVote;
   if (isServer && !replica.offerRules.mayVoteInAdvance({ offered: leader.offered, commit: log.commit })) return null;

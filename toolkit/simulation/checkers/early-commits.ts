@@ -72,11 +72,11 @@ export class EarlyCommitChecker {
       return `${id} is no learner with write access`;
     }
     if (leader.askingPeers.get(id) === 'guest') return `${id} is a guest`;
-    return this.#isSealed(leader.id, configurations) ? null : 'the other voter may not know that there are two';
+    return this.#isPairConfirmed(leader.id, configurations) ? null : 'the other voter may not know that there are two';
   }
 
   /** Returns whether the other voter of a pair can no longer be elected under an earlier configuration (W1). */
-  #isSealed(leader: NodeId, configurations: readonly Configuration[]): boolean {
+  #isPairConfirmed(leader: NodeId, configurations: readonly Configuration[]): boolean {
     const last = configurations.findLastIndex((configuration) => !isPair(configuration));
     const before = configurations[last];
     const firstPair = configurations[last + 1];
