@@ -44,7 +44,7 @@ export function newReplica<State, Command, Result>(
   const replica = new ReplicatedMachine(machine, undefined, policy);
   if (machine.hasDue?.(machine.version)) replica.running.dueSince = machine.version;
   const seal = currentSeal();
-  if (seal) replica.sealing.state = { kind: 'sealed', hasStrictFence: true, seal };
+  if (seal) replica.sealing.state = { kind: 'sealed', hasStrictLockout: true, seal };
   return replica;
 }
 

@@ -274,7 +274,7 @@ describe('C35 a stored group', () => {
     expect((await site.load(2, today, second(today, more))).state).toEqual(first.state);
   });
 
-  test('is not fenced by an upgrade that comes too early', async () => {
+  test('gets no lockout from an upgrade that comes too early', async () => {
     const site = new Site();
     await stored(site);
     for (const number of [0, 1, 2]) site.leave(number);
@@ -290,7 +290,7 @@ describe('C35 a stored group', () => {
     expect([await site.outcome(old.propose('x')), sealingOf(first)]).toEqual([0, 'open']);
   });
 
-  test('accepts commands under a leader that lets no fence take effect, and rarely asks it again', async () => {
+  test('accepts commands under a leader that lets no lockout take effect, and rarely asks it again', async () => {
     const site = new Site();
     await site.outcome((await site.load(0, relayed)).propose('x'));
     const old = await site.load(0, relayed, second(relayed));

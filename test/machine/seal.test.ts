@@ -63,12 +63,12 @@ class Log {
     return effect?.kind === 'effect' ? effect.verdict.kind : effect;
   }
 
-  fence(versionLimit = maxVersion): unknown {
+  lockOut(versionLimit = maxVersion): unknown {
     return this.add(haltingPayload, versionLimit, sealSession('ann', 1, 0));
   }
 
   seal(given: Partial<SealTerms> = {}): this {
-    this.fence();
+    this.lockOut();
     this.add(sealingUpgrade(1, { ...terms, ...given }), 1, sealSession('ann', 1, 0));
     return this;
   }
@@ -158,19 +158,19 @@ describe('C33 a sealed group', () => {
 });
 
 describe('C34 the entries of a seal', () => {
-  test('a fence is no upgrade', () => {
+  test('a lockout is no upgrade', () => {
     const log = new Log(probe());
-    expect([log.fence(), log.replica.version, log.replica.sealing.state]).toEqual([
+    expect([log.lockOut(), log.replica.version, log.replica.sealing.state]).toEqual([
       'applied',
       null,
-      { kind: 'fenced', hasStrictFence: false },
+      { kind: 'lockout', hasStrictLockout: false },
     ]);
     expect(log.seal().replayedBy(statelessMachine).version).toBe(1);
   });
 
-  test('a fence with the ordinary limit is rejected, and terms without a fence are ignored', () => {
+  test('a lockout with the ordinary limit is rejected, and terms without a lockout are ignored', () => {
     const log = new Log(probe({ version: 2, previous: probe() }));
-    expect(log.fence(1)).toBe('rejected');
+    expect(log.lockOut(1)).toBe('rejected');
     expect([log.add(sealingUpgrade(1, terms)), log.add(sealingUpgrade(2, terms), 2)]).toEqual([null, null]);
     expect([log.replica.version, log.replica.sealing.state]).toEqual([1, { kind: 'open' }]);
   });
@@ -182,7 +182,7 @@ describe('C34 the entries of a seal', () => {
     };
     const log = new Log(probe({ version: 2, previous: probe(), migrate }));
     log.add(encodeCommand(probe(), 'die'));
-    log.fence();
+    log.lockOut();
     expect([log.add(sealingUpgrade(2, terms), 2), log.replica.seal]).toEqual(['rejected', null]);
     log.add(encodeCommand(probe(), 'die'));
     expect([log.add(sealingUpgrade(2, terms), 2), log.replica.seal?.index]).toEqual(['applied', 5]);
@@ -193,7 +193,7 @@ describe('C34 the entries of a seal', () => {
     'the malformed terms %j are rejected',
     (fields) => {
       const log = new Log(probe());
-      log.fence();
+      log.lockOut();
       const outcome = log.add(encodePayload({ kind: 'upgrade', version: 1, terms: encode(fields) }));
       expect([outcome, log.replica.seal]).toEqual(['rejected', null]);
     },
@@ -207,7 +207,7 @@ describe('C34 the entries of a seal', () => {
 
   test.each([
     ['open', (log: Log) => log.read('die')],
-    ['fenced', (log: Log) => log.fence()],
+    ['lockout', (log: Log) => log.lockOut()],
     ['sealed', (log: Log) => log.seal()],
   ])('a snapshot of a group that is %s restores that', (kind, prepare) => {
     const log = new Log(probe());

@@ -9,7 +9,7 @@ import {
   haltingPayload,
   sealingUpgrade,
   sealSession,
-  strictFence,
+  strictLockout,
 } from '../../src/machine/log/disguises.ts';
 import type { SealTerms } from '../../src/machine/environment/seal.ts';
 import { alice, callEntry } from './log.ts';
@@ -34,20 +34,20 @@ export class SingleLog<State, Command, Result> {
   /** Seals the group as a new one, or with `strict: false` as 1.0.0-rc.3 does. */
   seal({ strict = true, terms = sealTerms }: { strict?: boolean; terms?: SealTerms } = {}): this {
     const session = sealSession('ann', 1, 0);
-    // As a leader does, because a fence cannot set the group's first version.
+    // As a leader does, because a lockout cannot set the group's first version.
     if (strict && this.replica.version === null) this.#add(encodeFirstVersion(1), 'version@0' as SessionId, 1, 1);
     this.#add(haltingPayload, session, 1, maxVersion);
-    if (strict) this.#add(strictFence(terms), session, 2, maxVersion);
+    if (strict) this.#add(strictLockout(terms), session, 2, maxVersion);
     else this.#add(sealingUpgrade(1, terms), session, 2, 1);
     if (this.replica.seal === null) throw new Error('the seal has not taken effect');
     return this;
   }
 
-  /** Appends the fences that precede an upgrade to `version`. */
-  fenceFor(version: number): this {
+  /** Appends the lockouts that precede an upgrade to `version`. */
+  lockOutFor(version: number): this {
     const session = sealSession('ben', version, 0);
     this.#add(haltingPayload, session, 1, maxVersion);
-    this.#add(strictFence(), session, 2, maxVersion);
+    this.#add(strictLockout(), session, 2, maxVersion);
     return this;
   }
 

@@ -87,7 +87,7 @@ describe('C39 strict rules', () => {
     const machine = recorder(sine, { version: 2, previous: first });
     const log = new SingleLog(machine).seal({ strict: false });
     log.run(null);
-    log.fenceFor(2).upgrade(2);
+    log.lockOutFor(2).upgrade(2);
     log.run(null);
     const replica = new ReplicatedMachine(machine);
     replica.inBatch(() => {
@@ -148,14 +148,14 @@ describe('C39 strict rules', () => {
   });
 });
 
-describe('C45 the strict fence', () => {
+describe('C45 the strict lockout', () => {
   const versions = (migrate: (seen: readonly unknown[]) => unknown) =>
     recorder(sine, { version: 2, previous: recorder(sine), migrate });
 
   test('makes the next version strict with its `migrate`, also for a member that starts from a snapshot', () => {
     useOwnSine();
     const machine = versions((seen) => [...seen, sine()]);
-    const log = new SingleLog(machine).seal({ strict: false }).fenceFor(2);
+    const log = new SingleLog(machine).seal({ strict: false }).lockOutFor(2);
     log.run(null);
     const restored = new ReplicatedMachine(machine);
     restored.restore([...log.replica.snapshot()]);
@@ -172,7 +172,7 @@ describe('C45 the strict fence', () => {
   });
 
   test('changes nothing for the running version if the upgrade fails', () => {
-    const log = new SingleLog(versions(() => expect.fail())).seal({ strict: false }).fenceFor(2);
+    const log = new SingleLog(versions(() => expect.fail())).seal({ strict: false }).lockOutFor(2);
     expect([log.upgrade(2).kind, log.replica.seal?.strictSince]).toEqual(['rejected', null]);
   });
 

@@ -74,7 +74,7 @@ export function follow<State, Command, Result>(
   let replica = new ReplicatedMachine(machine);
   if (isSealed)
     replica.sealing.restored(
-      { kind: 'sealed', hasStrictFence: true, seal: { ...sealTerms, index: 0, version: 1, strictSince: 0 } },
+      { kind: 'sealed', hasStrictLockout: true, seal: { ...sealTerms, index: 0, version: 1, strictSince: 0 } },
       null,
     );
   let time = 0;

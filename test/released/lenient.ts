@@ -2,7 +2,7 @@
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 
 /**
- * Changes a machine so that its members ask for no strict fence (C45). It has no effect on a release, which the group
+ * Changes a machine so that its members ask for no strict lockout (C45). It has no effect on a release, which the group
  * replaces with a copy.
  */
 export function lenient<Machine extends Pick<MachineDefinition<unknown, never, unknown>, 'canBeStrict'>>(

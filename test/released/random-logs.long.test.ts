@@ -129,7 +129,7 @@ test('the two releases have stopped wrapping the getters that they pin', () => {
 });
 
 test('the logs have had each kind of entry, with and without effect', () => {
-  const proposed = ['command', 'access-control', 'upgrade', 'seal', 'fence', 'minimum', 'due-switch'];
+  const proposed = ['command', 'access-control', 'upgrade', 'seal', 'lockout', 'minimum', 'due-switch'];
   const expected = proposed.flatMap((kind) => [`${kind} applied`, `${kind} rejected`, `${kind} no`]);
   expect([...kinds]).toEqual(
     expect.arrayContaining([...expected, 'due applied', 'halt no', 'halt halt', 'time no', 'undefined no']),

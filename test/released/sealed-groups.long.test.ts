@@ -64,9 +64,9 @@ test.each(folders)('the sealed group "%s" replays from its %s, and continues', a
   for (const group of [one, other]) expect(group.state).toEqual([...(made.states[0] ?? []), 'today']);
 });
 
-test('a fenced group replays unsealed, and is then sealed', async () => {
+test('a group with a lockout replays unsealed, and is then sealed', async () => {
   const { made, tabs, open, openAlone } = await restore('fenced');
-  await openAlone(0, (group) => expect(componentsOf(group).machine.sealing.state.kind).toBe('fenced'));
+  await openAlone(0, (group) => expect(componentsOf(group).machine.sealing.state.kind).toBe('lockout'));
   await openAlone(1);
   const [one, other] = [await open(0), await open(1)];
   await tabs.until(() => one.region !== null && other.region !== null, 'the seal');

@@ -3,17 +3,17 @@ import type { Entry } from '../../src/core/types.ts';
 import { decodeTerms } from '../../src/machine/environment/seal.ts';
 import { decodeEntry } from '../../src/machine/log/entries.ts';
 
-/** Returns a text such as `version 1`, `fence` or `seal: version 1, UTC, de-DE`; undefined for a command. */
+/** Returns a text such as `version 1`, `lockout` or `seal: version 1, UTC, de-DE`; undefined for a command. */
 export function entryLabel(entry: Entry): string | undefined {
   const content = decodeEntry(entry)?.content;
   switch (content?.kind) {
     case 'upgrade':
     case 'seal':
       return content.terms === undefined ? `version ${content.version}` : sealLabel(content.version, content.terms);
-    case 'fence':
-      return content.terms === undefined ? 'fence' : sealLabel(content.neededFor, content.terms);
+    case 'lockout':
+      return content.terms === undefined ? 'lockout' : sealLabel(content.neededFor, content.terms);
     case 'halt':
-      return 'fence';
+      return 'lockout';
     case 'minimum':
       return `minimum of copies: ${content.copies}`;
     case 'due-switch':

@@ -74,7 +74,7 @@ export class EntryPhases<State, Command, Result> {
 
     // 1. Decode.
     const { version, sealing } = running;
-    const decoded = decodeEntry(entry, { version, isFenced: sealing.isFenced, lastSession: this.#lastSession });
+    const decoded = decodeEntry(entry, { version, hasLockout: sealing.hasLockout, lastSession: this.#lastSession });
     if (decoded === null) return null;
     const { head, content } = decoded;
     const { session, sequence, wallTime, versionLimit } = head;
@@ -87,9 +87,9 @@ export class EntryPhases<State, Command, Result> {
     const check = validity === 'stale-session' ? staleSession : sessions.checkSequence(session, sequence);
     const author = policy.authorIn(session);
 
-    // 3. Check the version, if the entry is going to run. A fence runs no code of the application (C34).
-    const fences = proposed?.kind === 'fence' && proposed.version <= versionLimit && policy.mayUpgrade(author);
-    const runs = proposed !== null && check.kind === 'next' && !fences;
+    // 3. Check the version, if the entry is going to run. A lockout runs no code of the application (C34).
+    const locksOut = proposed?.kind === 'lockout' && proposed.version <= versionLimit && policy.mayUpgrade(author);
+    const runs = proposed !== null && check.kind === 'next' && !locksOut;
     const tooNew = runs ? this.#checkVersion(proposed, versionLimit, author) : null;
     if (tooNew !== null) return cannotApply(tooNew);
 
@@ -109,12 +109,12 @@ export class EntryPhases<State, Command, Result> {
     if (proposer === null) return null;
 
     // 6. Run it. If that throws, the proposal is rejected, which is an outcome too.
-    const context = fences
+    const context = locksOut
       ? null
       : new CommandContext(entry, time, wallTime, proposer, running.start(versionLimit), author);
     const outcome =
       context === null
-        ? this.#outcomeOf(() => this.#fence(proposed, entry.index))
+        ? this.#outcomeOf(() => this.#lockOut(proposed, entry.index))
         : running.run(() => this.#outcomeOf(() => this.#run(proposed, context, versionLimit, proof)));
     if (outcome instanceof RaftError) return cannotApply(outcome);
 
@@ -178,8 +178,8 @@ export class EntryPhases<State, Command, Result> {
     if (receipt.sender === 'overruling') this.#state.overruledAt = index;
   }
 
-  #fence(content: Proposed, index: Index): CommandResult<Result> {
-    if (content.kind === 'fence') this.#state.running.fence(content, index);
+  #lockOut(content: Proposed, index: Index): CommandResult<Result> {
+    if (content.kind === 'lockout') this.#state.running.lockOut(content, index);
     return noResult;
   }
 
@@ -254,9 +254,9 @@ export class EntryPhases<State, Command, Result> {
         requireLimit(content.version, limit);
         running.dueSince = Math.min(content.since, running.dueSince ?? content.since);
         break;
-      // A fence or a halt that gets here has not taken effect, and is the upgrade that it looks like.
+      // A lockout or a halt that gets here has not taken effect, and is the upgrade that it looks like.
       case 'upgrade':
-      case 'fence':
+      case 'lockout':
       case 'halt':
         running.upgrade(content, limit, claim, context);
     }

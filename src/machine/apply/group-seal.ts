@@ -2,10 +2,10 @@
  * The replicated state of a group's seal, which `RunningVersion` advances. It never goes back:
  *
  * 1. **Open.** The log means what it does to 1.0.0-rc.2, which may share the group.
- * 2. **Fenced.** That release has halted. The rules still run as their code's options say.
+ * 2. **Lockout.** That release has halted. The rules still run as their code's options say.
  * 3. **Sealed.** The rules run under a `Seal`. Each later upgrade replaces only its options.
  *
- * After the first step, a **strict fence** can halt 1.0.0-rc.3 too. The seal that it carries is strict, and so is that
+ * After the first step, a **strict lockout** can halt 1.0.0-rc.3 too. The seal that it carries is strict, and so is that
  * of any later upgrade. A version that the group already runs keeps its meaning.
  */
 import type { Index } from '../../core/types.ts';
@@ -13,8 +13,8 @@ import { decodeTerms, type Seal } from '../environment/seal.ts';
 
 export type SealState =
   | { readonly kind: 'open' }
-  | { readonly kind: 'fenced'; readonly hasStrictFence: boolean }
-  | { readonly kind: 'sealed'; readonly hasStrictFence: boolean; readonly seal: Seal };
+  | { readonly kind: 'lockout'; readonly hasStrictLockout: boolean }
+  | { readonly kind: 'sealed'; readonly hasStrictLockout: boolean; readonly seal: Seal };
 
 export class GroupSeal {
   state: SealState = { kind: 'open' };
@@ -29,18 +29,18 @@ export class GroupSeal {
     return this.state.kind === 'sealed' ? this.state.seal : null;
   }
 
-  get isFenced(): boolean {
+  get hasLockout(): boolean {
     return this.state.kind !== 'open';
   }
 
-  get hasStrictFence(): boolean {
-    return this.state.kind !== 'open' && this.state.hasStrictFence;
+  get hasStrictLockout(): boolean {
+    return this.state.kind !== 'open' && this.state.hasStrictLockout;
   }
 
-  fence(isStrict: boolean): void {
+  lockOut(isStrict: boolean): void {
     const { state } = this;
-    const hasStrictFence = isStrict || this.hasStrictFence;
-    this.state = state.kind === 'sealed' ? { ...state, hasStrictFence } : { kind: 'fenced', hasStrictFence };
+    const hasStrictLockout = isStrict || this.hasStrictLockout;
+    this.state = state.kind === 'sealed' ? { ...state, hasStrictLockout } : { kind: 'lockout', hasStrictLockout };
   }
 
   /**
@@ -58,7 +58,7 @@ export class GroupSeal {
 
   /** Puts the result of `after` in force. */
   upgraded(seal: Seal | null, isFromRestore: boolean): void {
-    if (seal !== null) this.state = { kind: 'sealed', hasStrictFence: this.hasStrictFence, seal };
+    if (seal !== null) this.state = { kind: 'sealed', hasStrictLockout: this.hasStrictLockout, seal };
     else if (isFromRestore) this.unused = 'restored';
   }
 

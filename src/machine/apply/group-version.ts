@@ -31,7 +31,7 @@ export function dueRequired(version: number): RaftError {
 /** Reloading helps only after the developer has deployed other code. */
 const awaitingDeployment = { userMessage: 'This version of the app cannot open this data. Please try again later.' };
 
-/** Creates the error for a member whose machine cannot follow a strict fence, because an older copy has defined it. */
+/** Creates the error for a member whose machine cannot follow a strict lockout, because an older copy has defined it. */
 export function strictRulesRequired(): RaftError {
   const problem = 'the group has strict rules, and this machine was defined with an earlier release of Flotilla';
   return new RaftError('UPGRADE_REQUIRED', `${problem}: update the package that defines it`, awaitingDeployment);
@@ -99,10 +99,10 @@ export function migrationFailed(from: number, to: number, cause: unknown): RaftE
 export function versionAfter(running: number | null, limit: number, content: EntryContent): number {
   const version = running ?? limit;
   switch (content.kind) {
-    // A fence or a halt that does not take effect is the upgrade that it looks like.
+    // A lockout or a halt that does not take effect is the upgrade that it looks like.
     case 'upgrade':
     case 'seal':
-    case 'fence':
+    case 'lockout':
     case 'halt':
       return content.version <= limit ? Math.max(version, content.version) : version;
     default:

@@ -8,7 +8,7 @@ import type { Index } from '../../core/types.ts';
 import type { RaftError } from '../../errors.ts';
 import { runRules } from '../environment/run-rules.ts';
 import type { GroupRegion, Seal } from '../environment/seal.ts';
-import type { CommandContent, Fence, Proposed, Setting } from '../log/entries.ts';
+import type { CommandContent, Lockout, Proposed, Setting } from '../log/entries.ts';
 import { isLogOnly } from '../log/log-command.ts';
 import type {
   ApplyContext,
@@ -127,7 +127,7 @@ export class RunningVersion<State, Command, Result> {
   checkStrictSupport(): RaftError | null {
     const { code, sealing } = this;
     const isUnable = code.canBeStrict !== true && code.sealedOptionsOf !== undefined;
-    return isUnable && sealing.hasStrictFence ? strictRulesRequired() : null;
+    return isUnable && sealing.hasStrictLockout ? strictRulesRequired() : null;
   }
 
   /** Returns UPGRADE_REQUIRED if a due entry needs the `due` of a version that this code lacks. */
@@ -209,9 +209,9 @@ export class RunningVersion<State, Command, Result> {
     return this.instance.apply(body, context);
   }
 
-  /** Puts a fence in force, which runs no code of the application. Throws if it carries malformed terms. */
-  fence({ isStrict, neededFor, terms }: Fence, index: Index): void {
-    this.sealing.fence(isStrict);
+  /** Puts a lockout in force, which runs no code of the application. Throws if it carries malformed terms. */
+  lockOut({ isStrict, neededFor, terms }: Lockout, index: Index): void {
+    this.sealing.lockOut(isStrict);
     // The terms have the options of one version. Their sender asks again if the group has started with another.
     if (terms !== undefined && neededFor === this.version) this.seal(terms, { version: neededFor, index }, true);
   }
@@ -231,7 +231,7 @@ export class RunningVersion<State, Command, Result> {
     if (version > limit) throw upgradeTooEarly(version, `a majority supports only version ${limit}`);
     const { terms, isFromRestore = false } = content.kind === 'upgrade' ? content : {};
     // The seal covers `migrate`, and is not in force if that throws.
-    const seal = this.sealing.after(version, terms, context.index, this.sealing.hasStrictFence);
+    const seal = this.sealing.after(version, terms, context.index, this.sealing.hasStrictLockout);
     runRules({ seal }, () => {
       const isPinned = this.definition.pinsUpgrade?.(context.version, version, claim?.fingerprint) === true;
       runRules({ pins: { entry: context, pinning: isPinned ? 'own' : 'none' } }, () => {

@@ -9,10 +9,10 @@
  * | `minimum`    | 65,520 plus the copies     | any                        | 0.3                   |
  * | `halt`       | 65,535                     | has `.halt@` or `.halt2@`  | 0.3 or 0.4            |
  * | `due-switch` | 65,535                     | has `.dueVERSION@`         | 0.4                   |
- * | `fence`      | 65,535                     | ends in `.sealVERSION@...` | 1.0.0-rc.3            |
- * | `seal`       | the running one, and terms | that of its fence          |                       |
+ * | `lockout`      | 65,535                     | ends in `.sealVERSION@...` | 1.0.0-rc.3            |
+ * | `seal`       | the running one, and terms | that of its lockout          |                       |
  *
- * The **strict fence** follows a fence in its session, and also halts the pages of 1.0.0-rc.3 (C45). It is an upgrade
+ * The **strict lockout** follows a lockout in its session, and also halts the pages of 1.0.0-rc.3 (C45). It is an upgrade
  * to 65,535 with terms that they cannot decode. A log-only member of that release cannot halt, but rejects the entry
  * because of those terms, and so keeps the group's version.
  */
@@ -21,7 +21,7 @@ import { encodeTerms, type SealTerms } from '../environment/seal.ts';
 import { sessionMark } from '../releases/fingerprint.ts';
 import { encodePayload, encodeUpgrade, isVersion, maxVersion, type SessionId, sessionId } from './log-command.ts';
 
-/** The payload of a halt, a due switch and a fence. No machine has its version. */
+/** The payload of a halt, a due switch and a lockout. No machine has its version. */
 export const haltingPayload: Uint8Array = encodeUpgrade({ version: maxVersion });
 
 /**
@@ -82,17 +82,17 @@ export function switchedVersion(session: SessionId): number | null {
   return isVersion(version) ? version : null;
 }
 
-/** The version of a fence that no proposal waits for. */
+/** The version of a lockout that no proposal waits for. */
 export const whenHarmless = 0;
 
 /**
- * Returns the session of a fence and its seal.
+ * Returns the session of a lockout and its seal.
  * @param version the machine version that needs the seal, or `whenHarmless`
  */
 export const sealSession = (device: string, version: number, opened: Index): SessionId =>
   sessionId(`${device}.seal${version}`, opened);
 
-export function fencedVersion(session: string): number | null {
+export function lockoutVersion(session: string): number | null {
   const version = /\.seal(\d{1,5})@[\da-z]+$/.exec(session)?.[1];
   return version === undefined ? null : Number(version);
 }
@@ -104,14 +104,14 @@ export const sealingUpgrade = (version: number, terms: SealTerms): Uint8Array =>
 /** No MessagePack value starts with the first byte. */
 const strictMark = [0xc1, 0x01];
 
-/** Encodes a strict fence. With terms, it is also the seal of a new group. */
-export function strictFence(terms?: SealTerms): Uint8Array {
+/** Encodes a strict lockout. With terms, it is also the seal of a new group. */
+export function strictLockout(terms?: SealTerms): Uint8Array {
   const marked = Uint8Array.of(...strictMark, ...(terms === undefined ? [] : encodeTerms(terms)));
   return encodePayload({ kind: 'upgrade', version: maxVersion, terms: marked });
 }
 
-/** Reads the stored terms of an upgrade to 65,535. Returns null if they are not those of a strict fence. */
-export function readStrictFence(marked: Uint8Array | undefined): { readonly terms: Uint8Array | undefined } | null {
+/** Reads the stored terms of an upgrade to 65,535. Returns null if they are not those of a strict lockout. */
+export function readStrictLockout(marked: Uint8Array | undefined): { readonly terms: Uint8Array | undefined } | null {
   if (marked === undefined || strictMark.some((byte, i) => marked[i] !== byte)) return null;
   return { terms: marked.length > strictMark.length ? marked.subarray(strictMark.length) : undefined };
 }
@@ -123,7 +123,8 @@ export const receiptSession = (device: string, index: Index): SessionId =>
 export const isReceiptSession = (session: string): boolean => session.includes(`.receipt.seal${whenHarmless}@`);
 
 /** Returns whether the library has opened this session for itself, so that it holds no user's work. */
-export const isLibrarySession = (session: string): boolean => session === dueSession || fencedVersion(session) !== null;
+export const isLibrarySession = (session: string): boolean =>
+  session === dueSession || lockoutVersion(session) !== null;
 
 /** Returns the session of the entries with which a server's restore starts a generation. */
 export const restoreSession = (opened: Index): SessionId => sessionId('restore', opened);

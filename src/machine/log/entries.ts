@@ -7,11 +7,11 @@ import { type Fingerprint, markedRelease } from '../releases/fingerprint.ts';
 import {
   duePayload,
   dueSession,
-  fencedVersion,
+  lockoutVersion,
   haltsIn,
   isRestoreSession,
   minimumOf,
-  readStrictFence,
+  readStrictLockout,
   switchedVersion,
 } from './disguises.ts';
 import {
@@ -46,12 +46,12 @@ export interface CommandContent {
 }
 
 /** Halts the releases that would ignore a seal (C34), or strict rules (C45). */
-export interface Fence {
-  readonly kind: 'fence';
+export interface Lockout {
+  readonly kind: 'lockout';
   /** The `version` of `sealSession`. */
   readonly neededFor: number;
   readonly isStrict: boolean;
-  /** The encoded `SealTerms` with which a strict fence also seals a group that runs the version `neededFor`. */
+  /** The encoded `SealTerms` with which a strict lockout also seals a group that runs the version `neededFor`. */
   readonly terms?: Uint8Array | undefined;
 }
 
@@ -62,7 +62,7 @@ export type Setting = StoredAsUpgrade &
     | { readonly kind: 'upgrade'; readonly terms: Uint8Array | undefined; readonly isFromRestore: boolean }
     /** Seals the group under the version that it runs (C34). */
     | { readonly kind: 'seal'; readonly terms: Uint8Array }
-    | Fence
+    | Lockout
     /** Halts the releases that lack accounts (P20) or erasures (P40). Access control ignores it. */
     | { readonly kind: 'halt' }
     /** Sets `minDurableCopies` (D16). */
@@ -96,7 +96,7 @@ export interface DecodedEntry<Content = EntryContent> {
 export interface LogContext {
   /** The machine version that the group runs; null before the first proposal. */
   readonly version: number | null;
-  readonly isFenced: boolean;
+  readonly hasLockout: boolean;
   /** The session of the previous entry, which saves decoding the same text again. */
   readonly lastSession: SessionId | null;
 }
@@ -117,7 +117,7 @@ export function decodeEntry({ kind, data }: Entry, context?: LogContext): Decode
   } catch {
     return null;
   }
-  const group = context && { running: context.version ?? head.versionLimit, isFenced: context.isFenced };
+  const group = context && { running: context.version ?? head.versionLimit, hasLockout: context.hasLockout };
   return { head, content: contentAt(data, head.payloadAt, head.session, group) };
 }
 
@@ -163,7 +163,7 @@ export function decodeCommand<Command>(
 
 interface Group {
   readonly running: number;
-  readonly isFenced: boolean;
+  readonly hasLockout: boolean;
 }
 
 function contentAt(bytes: Uint8Array, start: number, session: SessionId, group?: Group): EntryContent {
@@ -190,7 +190,7 @@ function contentAt(bytes: Uint8Array, start: number, session: SessionId, group?:
       return payload;
     case 'upgrade':
       // To 1.0.0-rc.2, an upgrade with terms is malformed. So it is here too, until that release has halted.
-      if (payload.terms !== undefined && group?.isFenced === false) return time;
+      if (payload.terms !== undefined && group?.hasLockout === false) return time;
       return settingOf(payload.version, payload.terms, session, group);
   }
 }
@@ -198,8 +198,8 @@ function contentAt(bytes: Uint8Array, start: number, session: SessionId, group?:
 /** The order of these tests decides what a forged entry with several disguises means, so it must not change. */
 function settingOf(version: number, terms: Uint8Array | undefined, session: SessionId, group?: Group): Setting {
   const stored = { version, release: markedRelease(session) };
-  const neededFor = fencedVersion(session);
-  const strict = version === maxVersion && neededFor !== null ? readStrictFence(terms) : null;
+  const neededFor = lockoutVersion(session);
+  const strict = version === maxVersion && neededFor !== null ? readStrictLockout(terms) : null;
   if (terms !== undefined && strict === null && (group === undefined ? neededFor !== null : version === group.running))
     return { kind: 'seal', ...stored, terms };
   const copies = minimumOf(version);
@@ -208,7 +208,7 @@ function settingOf(version: number, terms: Uint8Array | undefined, session: Sess
     const since = switchedVersion(session);
     if (since !== null) return { kind: 'due-switch', ...stored, since };
     if (neededFor !== null && (terms === undefined || strict !== null))
-      return { kind: 'fence', ...stored, neededFor, isStrict: strict !== null, ...strict };
+      return { kind: 'lockout', ...stored, neededFor, isStrict: strict !== null, ...strict };
     if (terms === undefined && Object.values(haltsIn(session)).includes(true)) return { kind: 'halt', ...stored };
   }
   return { kind: 'upgrade', ...stored, terms, isFromRestore: isRestoreSession(session) };

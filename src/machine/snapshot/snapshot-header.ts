@@ -28,7 +28,7 @@ export interface SnapshotHeader {
   readonly dueSince: number | null;
   readonly streak: Streak | null;
   readonly sealing: SealState;
-  /** See `ReplicatedState.overruledAt`. Only the header of a fenced group stores it. */
+  /** See `ReplicatedState.overruledAt`. Only the header of a group with a lockout stores it. */
   readonly overruledAt: Index;
 }
 
@@ -38,7 +38,7 @@ export function encodeSnapshotHeader(
 ): Uint8Array {
   const { time, version, form } = header;
   const policy = header.policy === null ? [] : [header.policy];
-  const tail = header.sealing.kind === 'open' ? tailOf(header, erasedAt !== null) : fencedTailOf(header);
+  const tail = header.sealing.kind === 'open' ? tailOf(header, erasedAt !== null) : lockoutTailOf(header);
   // P20, D16: releases before 0.3 halt at a form that they do not know. The true form then follows the policy's state.
   const halts = haltsReleasedCode === true || tail.length > 1;
   const rest = halts ? [haltingForm, ...policy, ...tail] : [form, ...policy];
@@ -63,17 +63,17 @@ const unusedStreak: Streak = { at: 0, length: 1, last: '-', marker: '-', isLastR
  * C34: pages of 1.0.0-rc.2 halt at a third unknown form. Its servers read on, and would take the snapshot for damaged
  * if a field that they know had another type. The true values therefore follow all of those.
  */
-function fencedTailOf({ form, minimum, dueSince, streak, sealing, overruledAt }: SnapshotHeader): readonly unknown[] {
+function lockoutTailOf({ form, minimum, dueSince, streak, sealing, overruledAt }: SnapshotHeader): readonly unknown[] {
   // 1.0.0-rc.3 ignores this streak, and writes a zero where the index is.
   const carrier = { ...unusedStreak, at: overruledAt };
   const released = [haltingForm, minimum, haltingForm, minimum, dueSince ?? maxVersion, ...streakFields(carrier)];
   const seal = sealing.kind === 'sealed' ? encodeSeal(sealing.seal) : null;
-  if (sealing.kind === 'open' || !sealing.hasStrictFence)
+  if (sealing.kind === 'open' || !sealing.hasStrictLockout)
     return [...released, form, seal, dueSince, ...streakFields(streak)];
   // C45: the same again, for 1.0.0-rc.3.
   const strictSince = sealing.kind === 'sealed' ? (sealing.seal.strictSince ?? null) : null;
-  const fenced = [haltingForm, seal, dueSince, ...streakFields(unusedStreak)];
-  return [...released, ...fenced, form, strictSince, ...streakFields(streak)];
+  const lockout = [haltingForm, seal, dueSince, ...streakFields(unusedStreak)];
+  return [...released, ...lockout, form, strictSince, ...streakFields(streak)];
 }
 
 const streakFields = (streak: Streak | null): readonly unknown[] =>
@@ -108,7 +108,7 @@ export function readSnapshotHeader(section: Uint8Array, own: number, canRestoreP
   const streak = fields.remaining > 0 ? readStreak(fields) : null;
   const rest =
     fields.remaining > 0
-      ? { ...readFencedTail(fields), overruledAt: streak?.at ?? 0 }
+      ? { ...readLockoutTail(fields), overruledAt: streak?.at ?? 0 }
       : { form, dueSince, streak, sealing: open, overruledAt: 0 };
   const newest = Math.max(version ?? 0, rest.form);
   if (newest > own) throw upgradeRequired(newest, own);
@@ -118,21 +118,21 @@ export function readSnapshotHeader(section: Uint8Array, own: number, canRestoreP
 
 const open: SealState = { kind: 'open' };
 
-function readFencedTail(fields: FieldReader): Pick<SnapshotHeader, 'form' | 'dueSince' | 'streak' | 'sealing'> {
+function readLockoutTail(fields: FieldReader): Pick<SnapshotHeader, 'form' | 'dueSince' | 'streak' | 'sealing'> {
   let form = fields.integer(1, maxVersion);
   const seal = fields.takeNull() ? null : fields.bytes();
   const dueSince = fields.takeNull() ? null : fields.integer(1, maxVersion);
   let streak = fields.remaining > 0 ? readStreak(fields) : null;
   let strictSince: number | null = null;
-  const hasStrictFence = fields.remaining > 0;
-  if (hasStrictFence) {
+  const hasStrictLockout = fields.remaining > 0;
+  if (hasStrictLockout) {
     form = fields.integer(1, maxVersion);
     strictSince = fields.integerOrNull();
     streak = fields.remaining > 0 ? readStreak(fields) : null;
   }
   const sealing: SealState =
     seal === null
-      ? { kind: 'fenced', hasStrictFence }
-      : { kind: 'sealed', hasStrictFence, seal: decodeSeal(seal, strictSince) };
+      ? { kind: 'lockout', hasStrictLockout }
+      : { kind: 'sealed', hasStrictLockout, seal: decodeSeal(seal, strictSince) };
   return { form, sealing, dueSince, streak };
 }

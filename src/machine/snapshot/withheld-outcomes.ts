@@ -12,12 +12,12 @@ import { type SessionOutcome, Sessions } from '../apply/sessions.ts';
 import { readSnapshotHeader, type SnapshotHeader } from './snapshot-header.ts';
 import { lengthBytes } from './snapshot-stream.ts';
 
-/** The one byte that starts no MessagePack value. A fenced group has a reducer, whose results are MessagePack. */
+/** The one byte that starts no MessagePack value. A group with a lockout has a reducer, whose results are MessagePack. */
 const filler = 0xc1;
 
 const withheldReason = 'the reason is no longer known';
 
-/** Returns whether an outcome of a fenced group has lost its result. */
+/** Returns whether an outcome of a group with a lockout has lost its result. */
 export const isWithheld = ({ isApplied, value }: SessionOutcome): boolean => isApplied && value[0] === filler;
 
 /**
@@ -31,12 +31,12 @@ export function withholdOutcomes(snapshot: Uint8Array): { readonly header: Snaps
   const header = readSnapshotHeader(snapshot.subarray(lengthBytes, headerEnd), maxVersion, true);
   const sessions = new Sessions();
   sessions.restore(snapshot.subarray(headerEnd + lengthBytes, sessionsEnd));
-  // A tab of 1.0.0-rc.2 would take the filler for its command's result, but it halts at a fence.
-  const isFenced = header.sealing.kind !== 'open';
+  // A tab of 1.0.0-rc.2 would take the filler for its command's result, but it halts at a lockout.
+  const hasLockout = header.sealing.kind !== 'open';
   const section = sessions.encode(({ isApplied, value }) => {
     if (!isApplied) return withoutReason(value);
     // One byte holds a boolean, null, a small integer or an empty value.
-    return isFenced && value.length > 1 ? new Uint8Array(value.length).fill(filler) : value;
+    return hasLockout && value.length > 1 ? new Uint8Array(value.length).fill(filler) : value;
   });
   const length = new Uint8Array(lengthBytes);
   new DataView(length.buffer).setUint32(0, section.byteLength);

@@ -239,13 +239,13 @@ export class CommandAppender {
 
 /** Earlier releases must halt at these entries instead of ignoring them, and do so only within the version limit. */
 const mayRaiseLimit = ({ kind }: EntryContent): boolean =>
-  kind === 'minimum' || kind === 'due-switch' || kind === 'fence';
+  kind === 'minimum' || kind === 'due-switch' || kind === 'lockout';
 
 /**
- * Returns whether an entry gets the highest version limit, at which earlier releases halt. A fence for a version
+ * Returns whether an entry gets the highest version limit, at which earlier releases halt. A lockout for a version
  * that no majority supports keeps the ordinary limit. Every member rejects it, which tells its proposer that limit.
  */
 function raisesLimit(content: EntryContent | undefined, versionLimit: number): boolean {
-  if (content?.kind === 'fence') return content.neededFor <= versionLimit;
+  if (content?.kind === 'lockout') return content.neededFor <= versionLimit;
   return content !== undefined && mayRaiseLimit(content);
 }

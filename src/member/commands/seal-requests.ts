@@ -3,13 +3,13 @@
  * it sends commands, and `CommandVersions` calls `prepareUpgrade`. A member asks in one of three cases:
  *
  * - **A new group** is sealed before its first command, which waits for that.
- * - **An upgrade** waits for the fence, and then carries the seal itself.
+ * - **An upgrade** waits for the lockout, and then carries the seal itself.
  * - **Any other group** is sealed as soon as its leader accepts that. Nothing waits for it.
  *
- * The first two also ask for the strict fence (C45). A leader of 1.0.0-rc.3 cannot put that in force, and every member
+ * The first two also ask for the strict lockout (C45). A leader of 1.0.0-rc.3 cannot put that in force, and every member
  * rejects it. For the rest of that term, this member asks without it, so the rules run as they do in that release.
  *
- * With access control only an owner asks, because only an owner's fence takes effect.
+ * With access control only an owner asks, because only an owner's lockout takes effect.
  */
 import type { Clock } from '../../clock.ts';
 import type { Raft } from '../../core/raft.ts';
@@ -21,7 +21,13 @@ import { supportedVersionIn, upgradeTooEarly } from '../../machine/apply/group-v
 import { isCommand, versionOf } from '../../machine/log/log-command.ts';
 import { isUpgrade } from '../../machine/log/entries.ts';
 import type { ReplicatedMachine } from '../../machine/replicated-machine.ts';
-import { haltingPayload, sealingUpgrade, sealSession, strictFence, whenHarmless } from '../../machine/log/disguises.ts';
+import {
+  haltingPayload,
+  sealingUpgrade,
+  sealSession,
+  strictLockout,
+  whenHarmless,
+} from '../../machine/log/disguises.ts';
 import { portableLocale } from '../../machine/environment/portable-locale.ts';
 import type { GroupRegion, Seal } from '../../machine/environment/seal.ts';
 import { Backoff } from '../../retry.ts';
@@ -54,7 +60,7 @@ export interface SealRequestsInit {
 interface Goal {
   /** The machine version that needs the seal, or `whenHarmless`. */
   readonly version: number;
-  /** Whether the fence is sent alone, because a pending upgrade carries the seal. */
+  /** Whether the lockout is sent alone, because a pending upgrade carries the seal. */
   readonly isForUpgrade: boolean;
   readonly isStrict: boolean;
 }
@@ -88,9 +94,9 @@ export class SealRequests {
   /** The seal that this member proposes. Its region and seed are chosen once, because predictions use them. */
   #proposed: Seal | null = null;
   #request: Request | null = null;
-  /** The term whose leader has not put a strict fence in force. */
+  /** The term whose leader has not put a strict lockout in force. */
   #unstrictIn: Term | null = null;
-  /** Why the fence for the pending upgrade was rejected, until `prepareUpgrade` has reported it. */
+  /** Why the lockout for the pending upgrade was rejected, until `prepareUpgrade` has reported it. */
   #upgradeRefusal: RaftError | null = null;
   /** Each upgrade with its terms, so that a retry sends the same bytes and can reuse their signature. */
   readonly #upgrades = new WeakMap<Uint8Array, Uint8Array>();
@@ -127,10 +133,10 @@ export class SealRequests {
     return machine.definition.canBeStrict === true && raft.contact?.term !== this.#unstrictIn;
   }
 
-  /** Whether an upgrade needs no further fence. */
+  /** Whether an upgrade needs no further lockout. */
   get #isReadyForUpgrade(): boolean {
-    const { isFenced, hasStrictFence } = this.#init.machine.sealing;
-    return hasStrictFence || (isFenced && !this.#mayBeStrict);
+    const { hasLockout, hasStrictLockout } = this.#init.machine.sealing;
+    return hasStrictLockout || (hasLockout && !this.#mayBeStrict);
   }
 
   /** Whether commands wait until the group is sealed. */
@@ -150,10 +156,10 @@ export class SealRequests {
   get expected(): { readonly seal: Seal | null; readonly entries: number } {
     const { machine } = this.#init;
     if (!this.#isAwaited) return { seal: machine.seal, entries: 0 };
-    // The leader puts an entry that sets the first version before the fence.
+    // The leader puts an entry that sets the first version before the lockout.
     return {
       seal: this.#sealFor(this.#running),
-      entries: machine.version === null ? 3 : machine.sealing.isFenced ? 1 : 2,
+      entries: machine.version === null ? 3 : machine.sealing.hasLockout ? 1 : 2,
     };
   }
 
@@ -180,7 +186,7 @@ export class SealRequests {
    */
   send(send: (batch: ProposalBatch) => boolean): boolean {
     const { machine, proposals, hasDue } = this.#init;
-    if ((machine.seal !== null && machine.sealing.hasStrictFence) || !this.#isSealable) return true;
+    if ((machine.seal !== null && machine.sealing.hasStrictLockout) || !this.#isSealable) return true;
     const isAwaited = this.#isAwaited;
     const goal = this.#goal(isAwaited);
     if (goal === null) this.#request = null;
@@ -203,7 +209,7 @@ export class SealRequests {
       const isNeeded = proposals.pending > 0 || signing.isActive || hasDue();
       return isNeeded ? { version: running, isForUpgrade: false, isStrict } : null;
     }
-    const { isFenced } = machine.sealing;
+    const { hasLockout } = machine.sealing;
     const upgrade = proposals.upgrades.first(running);
     if (upgrade !== undefined) {
       const version = versionOf(upgrade.payload);
@@ -214,7 +220,7 @@ export class SealRequests {
     if (machine.seal !== null) return null;
     // Code that lacks the running version does not know its options.
     if (machine.definition.forProposals(running).version !== running) return null;
-    return { version: isFenced ? running : whenHarmless, isForUpgrade: false, isStrict: false };
+    return { version: hasLockout ? running : whenHarmless, isForUpgrade: false, isStrict: false };
   }
 
   /** Sends an attempt if one is due. Returns false while it is being signed. */
@@ -245,7 +251,7 @@ export class SealRequests {
     const { raft, peers, policy } = this.#init;
     const { upstream, contact, configuration } = raft;
     const link = upstream === null ? null : peers.linkTo(upstream);
-    // A leader of 1.0.0-rc.3 refuses such a fence while a voter is away, or an older release is connected to it.
+    // A leader of 1.0.0-rc.3 refuses such a lockout while a voter is away, or an older release is connected to it.
     const members = version === whenHarmless ? [configuration.version, peers.linked.length, peers.departures] : [];
     // A change of the permissions can invalidate a session (P5).
     const circumstances = [version, isForUpgrade, isStrict, contact?.term, policy.revision, ...members].join();
@@ -259,7 +265,7 @@ export class SealRequests {
     const running = this.#running;
     const terms = isForUpgrade ? undefined : this.#sealFor(running);
     const payloads = [haltingPayload];
-    if (isStrict) payloads.push(strictFence(terms));
+    if (isStrict) payloads.push(strictLockout(terms));
     else if (terms !== undefined) payloads.push(sealingUpgrade(running, terms));
     const session = sealSession(hostOf(id), version, raft.appliedIndex);
     return { batch: { session, sequence: 1, known: 0, payloads }, signed: null };
@@ -278,7 +284,7 @@ export class SealRequests {
     if (goal.isStrict && verdict?.kind === 'applied' && machine.outcomeOf(session, 2)?.verdict.kind === 'rejected')
       this.#unstrictIn = raft.contact?.term ?? null;
     const supported = isRejected ? supportedVersionIn(verdict.reason) : null;
-    // The versions allow the fence, but its limit was not raised: 1.0.0-rc.2 leads or serves, behind 1.0.0-rc.3.
+    // The versions allow the lockout, but its limit was not raised: 1.0.0-rc.2 leads or serves, behind 1.0.0-rc.3.
     const isBlocked = supported !== null && supported >= goal.version;
     if (isRejected && goal.isForUpgrade) {
       const why = isBlocked
@@ -298,7 +304,7 @@ export class SealRequests {
 
   /**
    * Returns the payload to send for a pending upgrade, the error with which it must be refused, or null while it waits
-   * for the fence. It does not wait for a member's update, because it holds up later commands.
+   * for the lockout. It does not wait for a member's update, because it holds up later commands.
    */
   prepareUpgrade(upgrade: Uint8Array): Uint8Array | RaftError | null {
     const version = versionOf(upgrade);

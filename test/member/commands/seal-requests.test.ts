@@ -6,7 +6,7 @@ import { encodeBounded } from '../../../src/machine/data/plain-data.ts';
 import { RaftError } from '../../../src/errors.ts';
 import { defineMachine } from '../../../src/machine/define/reducer.ts';
 import { statelessMachine } from '../../../src/machine/define/stateless-machine.ts';
-import { haltingPayload, strictFence } from '../../../src/machine/log/disguises.ts';
+import { haltingPayload, strictLockout } from '../../../src/machine/log/disguises.ts';
 import { encodePayload, maxVersion, type SessionId, versionOf } from '../../../src/machine/log/log-command.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { ReplicatedMachine } from '../../../src/machine/replicated-machine.ts';
@@ -118,10 +118,10 @@ class Asker {
     return this;
   }
 
-  /** Applies the first `count` entries of the last request. A fence that keeps the ordinary limit is rejected. */
-  answer(fenceLimit = maxVersion, count = 2, strictLimit = fenceLimit): this {
+  /** Applies the first `count` entries of the last request. A lockout that keeps the ordinary limit is rejected. */
+  answer(lockoutLimit = maxVersion, count = 2, strictLimit = lockoutLimit): this {
     const limitOf = (payload: Uint8Array): number => {
-      if (payload === haltingPayload) return fenceLimit;
+      if (payload === haltingPayload) return lockoutLimit;
       return versionOf(payload) === maxVersion ? strictLimit : 1;
     };
     const { session, payloads } = this.sent.at(-1) ?? expect.fail('nothing was sent');
@@ -129,7 +129,7 @@ class Asker {
     return this;
   }
 
-  /** Sets the first version, as the leader does before a fence. */
+  /** Sets the first version, as the leader does before a lockout. */
   start(): this {
     return this.apply(encodePayload({ kind: 'upgrade', version: 1 }), 1, 'version-1-0@0' as SessionId);
   }
@@ -234,7 +234,7 @@ describe('C35 in a new group', () => {
     expect(asker.sent[1]?.session).not.toBe(session);
   });
 
-  test('C45 a leader that rejects the strict fence is asked without it, and the next leader with it', () => {
+  test('C45 a leader that rejects the strict lockout is asked without it, and the next leader with it', () => {
     const asker = new Asker([command]).start();
     const isStrict = (): boolean => asker.requests.expected.seal?.strictSince !== null;
     asker.step();
@@ -326,7 +326,7 @@ describe('C35 in a group with unsealed commands', () => {
     expect(asker.step()).toEqual([true, 2]);
   });
 
-  test('a seal that follows an existing fence is retried soon', () => {
+  test('a seal that follows an existing lockout is retried soon', () => {
     const asker = unsealed([]);
     asker.step();
     expect([asker.answer(maxVersion, 1).step(), asker.step(2000)]).toEqual([
@@ -345,7 +345,7 @@ describe('C35 in a group with unsealed commands', () => {
     expect(new Asker([command], first, { region: undefined }).apply(command).step()).toEqual([true, 0]);
   });
 
-  test('a fence that is rejected for another reason than its limit is retried soon', () => {
+  test('a lockout that is rejected for another reason than its limit is retried soon', () => {
     const asker = unsealed([command]);
     asker.step();
     vi.spyOn(asker.machine, 'outcomeOf').mockReturnValueOnce({ index: 2, verdict: { kind: 'rejected', reason: 'no' } });
@@ -355,13 +355,13 @@ describe('C35 in a group with unsealed commands', () => {
     ]);
   });
 
-  test('an upgrade asks for no fence while a migration has failed', () => {
+  test('an upgrade asks for no lockout while a migration has failed', () => {
     const asker = unsealed([upgrade], second);
     vi.spyOn(asker.machine, 'stateError', 'get').mockReturnValue(new RaftError('MIGRATION_FAILED', 'failed'));
     expect(asker.step()).toEqual([true, 0]);
   });
 
-  test('an upgrade outlasts the session of its fence, and names an older leader that rejects the next one', () => {
+  test('an upgrade outlasts the session of its lockout, and names an older leader that rejects the next one', () => {
     const asker = unsealed([upgrade], second);
     asker.step();
     vi.spyOn(asker.machine, 'isForgotten').mockReturnValueOnce(true);
@@ -375,12 +375,12 @@ describe('C35 in a group with unsealed commands', () => {
     expect(unsealed([], defineMachine({ ...rules, version: 2 })).step()).toEqual([true, 0]);
   });
 
-  test('an upgrade waits for a fence, and then carries the seal, with the same bytes each time', () => {
+  test('an upgrade waits for a lockout, and then carries the seal, with the same bytes each time', () => {
     const asker = unsealed([upgrade], second);
     const { requests } = asker;
     asker.raft.upstream = alice;
     expect([asker.step(), asker.step(2000), requests.prepareUpgrade(upgrade)]).toEqual([[true, 1], [true, 2], null]);
-    expect(asker.sent[1]?.payloads).toEqual([haltingPayload, strictFence()]);
+    expect(asker.sent[1]?.payloads).toEqual([haltingPayload, strictLockout()]);
     expect([asker.answer().step(2000), asker.step(2000)]).toEqual([
       [true, 2],
       [true, 2],
@@ -390,14 +390,14 @@ describe('C35 in a group with unsealed commands', () => {
     expect(asker.apply(sealing as Uint8Array, 2).machine.seal?.version).toBe(2);
   });
 
-  test("P58 a visitor's restored upgrade that adds roles is refused, and asks for no fence", () => {
+  test("P58 a visitor's restored upgrade that adds roles is refused, and asks for no lockout", () => {
     const asker = unsealed([upgrade], second);
     asker.signing.roles = { ...unsignedCommands.roles, areAddedBy: () => true };
     expect(asker.step()).toEqual([true, 0]);
     expect(asker.requests.prepareUpgrade(upgrade)).toMatchObject({ code: 'NOT_ALLOWED' });
   });
 
-  test('a rejected fence refuses the pending upgrade, but not the next one', () => {
+  test('a rejected lockout refuses the pending upgrade, but not the next one', () => {
     const asker = unsealed([upgrade], second);
     asker.step();
     expect([asker.answer(1).step(), asker.step(30_000)]).toEqual([
@@ -412,7 +412,7 @@ describe('C35 in a group with unsealed commands', () => {
   });
 });
 
-test('C35 the leader sets the first version before the fence, and before no later entry', async () => {
+test('C35 the leader sets the first version before the lockout, and before no later entry', async () => {
   const tabs = new Tabs();
   const group = await tabs.opened(tabs.open(0).create(first, signalingUrl, { autopilot: false }));
   const { raft } = group.control.replica().member.components;
@@ -422,12 +422,12 @@ test('C35 the leader sets the first version before the fence, and before no late
     await tabs.outcome(call());
     return raft.lastIndex - before;
   }
-  // The version, the fence, the seal and the command.
+  // The version, the lockout, the seal and the command.
   expect(await entriesOf(() => group.propose(null))).toBe(4);
   expect(await entriesOf(() => group.setMinDurableCopies(0))).toBe(1);
 });
 
-test('C35 the fence waits if the log has no room for the first version, which it would otherwise set', async () => {
+test('C35 the lockout waits if the log has no room for the first version, which it would otherwise set', async () => {
   const tabs = new Tabs();
   const group = await tabs.opened(tabs.open(0).create(first, signalingUrl, { autopilot: false }));
   const { raft, machine } = group.control.replica().member.components;

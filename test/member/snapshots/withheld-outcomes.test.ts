@@ -35,7 +35,7 @@ test.each([true, null, 127, '', undefined])('K24 the result %o has at most one b
   expect(seenByNewcomer(result)).toEqual({ kind: 'applied', result });
 });
 
-test.each([128, 'a', 'a secret'])('K24 the result %o is withheld, but only in a fenced group', (result) => {
+test.each([128, 'a', 'a secret'])('K24 the result %o is withheld, but only in a group with a lockout', (result) => {
   expect(seenByNewcomer(result)).toEqual({ kind: 'withheld' });
   expect(seenByNewcomer(result, { isSealed: false })).toEqual({ kind: 'applied', result });
 });

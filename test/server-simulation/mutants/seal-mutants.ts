@@ -1,7 +1,7 @@
 /** Bugs that drop the seal on each path that copies or replays a log. The readings of the rules must show them. */
 import type { Edit, ServerMutant } from './server-mutant.ts';
 
-/** Returns code for the entries of an expression, with no-ops in the place of the fence and the seal. */
+/** Returns code for the entries of an expression, with no-ops in the place of the lockout and the seal. */
 const withoutSeal = (entries: string): string =>
   `${entries}.map((it) => (Buffer.from(it.data).includes('.seal') ? { ...it, kind: 'empty', data: new Uint8Array(0) } : it))`;
 
@@ -17,7 +17,7 @@ export const sealMutants: readonly ServerMutant[] = [
   mutant('snapshot', 'personal-links', {
     file: 'src/machine/apply/running-version.ts',
     right: 'this.sealing.restored(sealing,',
-    wrong: "this.sealing.restored({ kind: 'fenced' },",
+    wrong: "this.sealing.restored({ kind: 'lockout' },",
   }),
   mutant('recovery', 'personal-links', {
     file: 'src/features/recovery/new-generation.ts',

@@ -57,11 +57,11 @@ export class Club {
     return [...this.pages].filter(({ isLoaded }) => isLoaded);
   }
 
-  /** Whether a page that is online has applied the fence. */
-  get isFenced(): boolean {
+  /** Whether a page that is online has applied the lockout. */
+  get hasLockout(): boolean {
     return this.online.some(
       ({ build, group }) =>
-        build === currentBuild && group?.control.replica().member.components.machine.sealing.isFenced,
+        build === currentBuild && group?.control.replica().member.components.machine.sealing.hasLockout,
     );
   }
 

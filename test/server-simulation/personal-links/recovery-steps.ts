@@ -168,7 +168,7 @@ export async function mergeAcrossSeal(club: Club): Promise<void> {
   const { scheduler, dice, report, owner } = club;
   const server = serverOf(club);
   const stale = dice.chance(0.6) ? owner : club.pick(isNoOwner);
-  if (!club.isFenced) report.count('seal rolled back');
+  if (!club.hasLockout) report.count('seal rolled back');
   server.copyStore();
   // A newer backup would reveal the rollback.
   const restoreBackups = server.files.copy();

@@ -260,10 +260,10 @@ async function compact(club: Club): Promise<void> {
 export async function writeSealed(club: Club): Promise<void> {
   const { owner } = club;
   // An idle page does not ask again, and a refused one only after 30 s.
-  for (let writes = 0; !club.isFenced; writes++) {
+  for (let writes = 0; !club.hasLockout; writes++) {
     if (writes === 10) club.report.fail('liveness', "the group is not sealed, although every page runs today's build");
     await club.write(owner);
-    if (!(await club.scheduler.until(() => club.isFenced, 500))) await club.scheduler.sleep(5000);
+    if (!(await club.scheduler.until(() => club.hasLockout, 500))) await club.scheduler.sleep(5000);
   }
   await club.write(owner);
   club.register.checkSeal(owner.name, owner.group?.state ?? []);

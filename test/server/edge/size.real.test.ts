@@ -7,7 +7,7 @@ const entry = 'test/server/edge/size-worker.ts';
 
 test('K14 compacts a group that only Workers write to', async () => {
   const workerd = await Workerd.start({ entry });
-  // Until the first compaction, the log also has the fence and the seal.
+  // Until the first compaction, the log also has the lockout and the seal.
   for (let i = 0; i < 16; i++) expect(await workerd.act('write')).toBeLessThan(12);
   expect(workerd.log).not.toContain('stores up to');
 });

@@ -99,14 +99,14 @@ export function encodeMerge(
   };
   const hasDue =
     base.machine.running.dueSince !== null || appended.some(({ content }) => content.kind === 'due-switch');
-  let { isFenced } = base.machine.sealing;
+  let { hasLockout } = base.machine.sealing;
   const payloadOf = (proposal: ReplayedProposal): Uint8Array => {
     const { head, content } = proposal;
     // The placeholder only takes the sequence number.
     if (!isRepeated(proposal)) return placeholder;
-    isFenced ||= content.kind === 'fence' && !content.isStrict && content.version <= head.versionLimit;
-    // If the fence was compacted, an upgrade with terms would be ignored, and with it the rest of its session.
-    return isSetting(content) && !isFenced ? encodeUpgrade(content) : head.payload;
+    hasLockout ||= content.kind === 'lockout' && !content.isStrict && content.version <= head.versionLimit;
+    // If the lockout was compacted, an upgrade with terms would be ignored, and with it the rest of its session.
+    return isSetting(content) && !hasLockout ? encodeUpgrade(content) : head.payload;
   };
   const commands = appended.flatMap((proposal) => {
     // A due entry keeps its time, without which it would have no effect. It repeats nothing that the base has applied.
