@@ -95,10 +95,10 @@ async function outcomeOf(response: Response, open: (encrypted: string) => Promis
   const { status } = response;
   if (status === 204) return { kind: 'room' };
   const json: unknown = await response.json().catch(() => null);
-  const { sealed: answer, isPublic, code, message } = (json ?? {}) as Readonly<Record<string, unknown>>;
+  const { sealed: encrypted, isPublic, code, message } = (json ?? {}) as Readonly<Record<string, unknown>>;
   if (isPublic === true) return { kind: 'room', isPublic };
-  if (typeof answer === 'string') {
-    return open(answer).then(
+  if (typeof encrypted === 'string') {
+    return open(encrypted).then(
       (answer) => ({ kind: 'admitted', answer }),
       () => ({ kind: 'unavailable' }),
     );
