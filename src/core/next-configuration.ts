@@ -1,6 +1,6 @@
 /**
  * Computes the configuration that results from a membership change (dissertation, chapter 4; `confchange` in
- * etcd-io/raft). The function is pure, and is called by `membership-proposals.ts`. It enforces these rules:
+ * etcd-io/raft). The function is pure, and is called by `membership-proposals.ts`. It enforces the following:
  *
  * - A simple change adds or removes at most one voter; more require a joint configuration (M3).
  * - A joint configuration cannot be changed, only left.

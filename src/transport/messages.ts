@@ -104,7 +104,7 @@ export interface PageFacts {
   readonly isPhone: boolean;
 }
 
-/** The rules by which the leader automatically promotes and demotes voters. */
+/** The policy by which the leader automatically promotes and demotes voters. */
 export interface VoterPolicy {
   /**
    * The maximum number of voters, an odd number. Default: 5. From three members on, the target is the number of online

@@ -153,7 +153,7 @@ function withAccessControl(plan: Plan): Plan {
 
 /**
  * Turns a plan into one that tests only the two-voter rules. Two browsers are the most common group, and other runs
- * rarely reach the critical cases of these rules.
+ * rarely reach the critical cases of these protocol rules.
  */
 function ofTwoVoters(plan: Plan): Plan {
   const { seed, options } = plan;

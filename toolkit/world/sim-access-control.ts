@@ -6,7 +6,7 @@ import type { Index } from '../../src/core/types.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import { type HostId, hostOf, type NodeId } from '../../src/ids.ts';
 import type { DeviceKeys, AccessPolicyInit } from '../../src/features/access-control/member/signed-commands.ts';
-import { type AccessRules, standardAccessRules } from '../../src/features/access-control/table/rules.ts';
+import { type AccessRules, standardAccessRules } from '../../src/features/access-control/table/access-rules.ts';
 import { AccessTable } from '../../src/features/access-control/table/access-table.ts';
 
 /** The id of the simulated group, which is included in signed statements. */

@@ -12,7 +12,7 @@ import type { GroupRoom } from '../../identity/group-room.ts';
 import type { GroupId, HostId, RandomBytes, InviteId } from '../../ids.ts';
 import type { InviteTerms, Invite } from '../../group/users.ts';
 import type { Role } from '../../machine/author.ts';
-import { ranksBelow } from './table/rules.ts';
+import { ranksBelow } from './table/access-rules.ts';
 import type { AccessTable } from './table/access-table.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 

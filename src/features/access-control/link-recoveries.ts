@@ -64,7 +64,7 @@ export class LinkRecoveries {
     return link !== undefined && this.#table?.mayRecover(link) === true;
   }
 
-  /** Judges the recovery in a browser's token. Resolves to null if the usual rules of admission decide. */
+  /** Judges the recovery in a browser's token. Resolves to null if the usual admission decides. */
   async check(browser: HostId, recovery: SignedRecovery): Promise<'admit' | 'reject' | null> {
     const { group, replica } = this.#init;
     const id = recovery.ids.at(-1);

@@ -1,7 +1,7 @@
 /**
- * The rules by which `MeshPeer` chooses a transport and the offering side: a BroadcastChannel to a tab of the same
+ * The criteria by which `MeshPeer` chooses a transport and the offering side: a BroadcastChannel to a tab of the same
  * browser, a WebSocket to a server (always opened by the client), and WebRTC otherwise. Both hosts apply the same
- * rules, so their offers never collide.
+ * criteria, so their offers never collide.
  */
 import type { LinkKind } from '../signaling/link-attempt.ts';
 import type { SignalPath } from '../signaling/peer-discovery.ts';

@@ -3,7 +3,7 @@
  */
 import { expect, test } from 'vitest';
 import { hostSigner, makeIdentity } from '../../../src/identity/host-keys.ts';
-import { standardAccessRules } from '../../../src/features/access-control/table/rules.ts';
+import { standardAccessRules } from '../../../src/features/access-control/table/access-rules.ts';
 
 const prime = 2n ** 255n - 19n;
 const order = 2n ** 252n + 27742317777372353535851937790883648493n;

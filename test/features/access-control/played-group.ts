@@ -14,7 +14,7 @@ import {
   type SecretName,
 } from '../../../src/features/access-control/table/operations.ts';
 import type { Role } from '../../../src/machine/author.ts';
-import type { AccessRules } from '../../../src/features/access-control/table/rules.ts';
+import type { AccessRules } from '../../../src/features/access-control/table/access-rules.ts';
 import type { Moment } from '../../../src/machine/apply/command-policy.ts';
 import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import { AccessJudge } from '../../../toolkit/simulation/checkers/access-judge.ts';

@@ -12,7 +12,7 @@ import { RecoveryPolicy } from '../../../src/features/access-control/recovery-po
 import { cloneRules } from '../../../src/identity/cloned-store.ts';
 import { rulesViolatedByClones } from '../../../src/member/driver.ts';
 import { Member } from '../../../src/member/member.ts';
-import { standardAccessRules } from '../../../src/features/access-control/table/rules.ts';
+import { standardAccessRules } from '../../../src/features/access-control/table/access-rules.ts';
 import { StateComparison } from '../../../src/member/snapshots/state-comparison.ts';
 
 export interface HostMutant {

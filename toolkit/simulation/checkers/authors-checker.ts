@@ -10,7 +10,11 @@ import type { ApplyContext } from '../../../src/machine/machine.ts';
 import { commandStatement, deviceOf, type Operation } from '../../../src/features/access-control/table/operations.ts';
 import type { Author } from '../../../src/machine/author.ts';
 import type { Moment } from '../../../src/machine/apply/command-policy.ts';
-import { type AccessRules, type Right, standardAccessRules } from '../../../src/features/access-control/table/rules.ts';
+import {
+  type AccessRules,
+  type Right,
+  standardAccessRules,
+} from '../../../src/features/access-control/table/access-rules.ts';
 import { AccessTable } from '../../../src/features/access-control/table/access-table.ts';
 import { simGroup, simKeys } from '../../world/sim-access-control.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
@@ -90,7 +94,7 @@ export class AuthorsChecker {
     });
   }
 
-  /** Creates a member's `AccessTable`, instrumented for S24. `broken` holds the rules that a mutant overrides. */
+  /** Creates a member's `AccessTable`, instrumented for S24. `broken` holds the access rules that a mutant breaks. */
   newTable(runOf: () => MemberRun, broken: Partial<AccessRules> = {}): AccessTable {
     return new WatchedTable({ ...rules, ...broken }, (table, act, at) => {
       if (at.index <= this.#judged) return () => undefined;

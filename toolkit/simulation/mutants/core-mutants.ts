@@ -1,4 +1,4 @@
-/** Mutants that change the behaviour of the core, where replacing one of its rules is not enough. */
+/** Mutants that change the behaviour of the core, where replacing one of its safety rules is not enough. */
 import { Raft, type RaftInit } from '../../../src/core/raft.ts';
 import { type Rules, standardRules } from '../../../src/core/safety-rules.ts';
 import type { Ready } from '../../../src/core/effects.ts';

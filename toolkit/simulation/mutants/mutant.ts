@@ -2,7 +2,7 @@
 import type { Raft, RaftInit } from '../../../src/core/raft.ts';
 import type { Rules } from '../../../src/core/safety-rules.ts';
 import type { SessionLimits, Sessions } from '../../../src/machine/apply/sessions.ts';
-import type { AccessRules } from '../../../src/features/access-control/table/rules.ts';
+import type { AccessRules } from '../../../src/features/access-control/table/access-rules.ts';
 import type { DecideVoters } from '../../../src/member/membership/voter-policy.ts';
 import type { MemberMessage } from '../../../src/transport/messages.ts';
 import type { StorageMutant } from '../../world/sim-storage.ts';

@@ -4,7 +4,7 @@
  */
 import { invalid } from '../../../src/arguments.ts';
 import type { Index } from '../../../src/core/types.ts';
-import { standardAccessRules } from '../../../src/features/access-control/table/rules.ts';
+import { standardAccessRules } from '../../../src/features/access-control/table/access-rules.ts';
 import { readRejection, reasonOf, storedReason, decodeAt } from '../../../src/machine/log/committed-command.ts';
 import {
   type ApplyContext,

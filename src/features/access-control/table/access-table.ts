@@ -31,7 +31,7 @@ import {
 import type { Author, Role } from '../../../machine/author.ts';
 import { AccessRecords, type UserRecord } from './records.ts';
 import { restrictionOf } from './restriction-of.ts';
-import { type AccessRules, type Right, standardAccessRules } from './rules.ts';
+import { type AccessRules, type Right, standardAccessRules } from './access-rules.ts';
 import {
   addUser,
   changeUser,

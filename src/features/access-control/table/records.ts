@@ -21,7 +21,7 @@ import {
 } from './operations.ts';
 import type { Author, Role } from '../../../machine/author.ts';
 import type { Invite } from '../../../group/users.ts';
-import type { AccessRules } from './rules.ts';
+import type { AccessRules } from './access-rules.ts';
 
 export interface UserRecord extends Author {
   /** The user's latest display name; empty if there is none. */

@@ -5,7 +5,7 @@ import type { Author } from '../../../machine/author.ts';
 import type { Moment } from '../../../machine/apply/command-policy.ts';
 import { type Operation, tableLimits } from './operations.ts';
 import type { AccessRecords } from './records.ts';
-import { ranksBelow } from './rules.ts';
+import { ranksBelow } from './access-rules.ts';
 
 /** Returns what an operation will take away if it is applied next. Null if nothing, and if its author leaves. */
 export function restrictionOf(

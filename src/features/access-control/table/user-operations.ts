@@ -6,7 +6,7 @@ import { checkInvite, revokeInvites } from './invite-operations.ts';
 import { NotAllowed, type Operation, tableLimits, type Successors } from './operations.ts';
 import type { Author, Role } from '../../../machine/author.ts';
 import type { AccessRecords, UserRecord } from './records.ts';
-import { ranksBelow } from './rules.ts';
+import { ranksBelow } from './access-rules.ts';
 
 /** Refuses to remove or demote the backend of a group with accounts (P24). */
 export function protectBackend(records: AccessRecords, id: PersonId): void {

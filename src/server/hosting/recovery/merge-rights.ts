@@ -7,7 +7,7 @@ import {
   NotAllowed,
   type Operation,
 } from '../../../features/access-control/table/operations.ts';
-import { ranksBelow } from '../../../features/access-control/table/rules.ts';
+import { ranksBelow } from '../../../features/access-control/table/access-rules.ts';
 import { commonIndex, outlineOf } from '../../../features/recovery/log-parts.ts';
 import type { Author } from '../../../machine/author.ts';
 import type { Moment } from '../../../machine/apply/command-policy.ts';

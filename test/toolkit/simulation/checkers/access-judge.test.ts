@@ -1,4 +1,4 @@
-/** Tests the checker of invariant S24. `test/features/access-control/rules.test.ts` shows what it catches. */
+/** Tests the checker of invariant S24. `test/features/access-control/access-rules.test.ts` shows what it catches. */
 import { expect, test } from 'vitest';
 import { encodeOperation, type Operation } from '../../../../src/features/access-control/table/operations.ts';
 import { AccessTable } from '../../../../src/features/access-control/table/access-table.ts';

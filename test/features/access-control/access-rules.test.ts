@@ -3,7 +3,7 @@
  * `ACCESS_CONTROL_SEEDS=10000` runs more seeds.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type AccessRules, standardAccessRules } from '../../../src/features/access-control/table/rules.ts';
+import { type AccessRules, standardAccessRules } from '../../../src/features/access-control/table/access-rules.ts';
 import { firstSeeds, mutantTest, PinnedSeeds } from '../../pinned-seeds.ts';
 import { PlayedGroup, Wrong } from './played-group.ts';
 
