@@ -89,7 +89,8 @@ export class RelativeServer {
 
   /** Resolves with the address for a group that is about to open; null if the key is not known in time. */
   async addressFor(stored: Addressed | null, invite: Addressed | null): Promise<string | null> {
-    // The result counts as the application's choice. A link may change a stored group only under the conditions for links.
+    // The result counts as the application's choice. A link may change a stored group only under the conditions for
+    // links.
     const known = [stored ?? invite];
     if (this.answer === null && this.keyAmong(known) === null) {
       await new Promise<void>((resolve) => {

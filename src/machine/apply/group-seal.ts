@@ -5,8 +5,8 @@
  * 2. **Lockout.** That release has halted. The rules still run as their code's options say.
  * 3. **Sealed.** The rules run under a `Seal`. Each later upgrade replaces only its options.
  *
- * After the first step, a **strict lockout** can halt 1.0.0-rc.3 too. The seal that it carries is strict, and so is that
- * of any later upgrade. A version that the group already runs keeps its meaning.
+ * After the first step, a **strict lockout** can halt 1.0.0-rc.3 too. The seal that it carries is strict, and so is
+ * that of any later upgrade. A version that the group already runs keeps its meaning.
  */
 import type { Index } from '../../core/types.ts';
 import { decodeTerms, type Seal } from '../environment/seal.ts';

@@ -31,7 +31,9 @@ export function dueRequired(version: number): RaftError {
 /** Reloading helps only after the developer has deployed other code. */
 const awaitingDeployment = { userMessage: 'This version of the app cannot open this data. Please try again later.' };
 
-/** Creates the error for a member whose machine cannot follow a strict lockout, because an older copy has defined it. */
+/**
+ * Creates the error for a member whose machine cannot follow a strict lockout, because an older copy has defined it.
+ */
 export function strictRulesRequired(): RaftError {
   const problem = 'the group has strict rules, and this machine was defined with an earlier release of Flotilla';
   return new RaftError('UPGRADE_REQUIRED', `${problem}: update the package that defines it`, awaitingDeployment);

@@ -12,9 +12,9 @@
  * | `lockout`      | 65,535                     | ends in `.sealVERSION@...` | 1.0.0-rc.3            |
  * | `seal`       | the running one, and terms | that of its lockout          |                       |
  *
- * The **strict lockout** follows a lockout in its session, and also halts the pages of 1.0.0-rc.3 (C45). It is an upgrade
- * to 65,535 with terms that they cannot decode. A log-only member of that release cannot halt, but rejects the entry
- * because of those terms, and so keeps the group's version.
+ * The **strict lockout** follows a lockout in its session, and also halts the pages of 1.0.0-rc.3 (C45). It is an
+ * upgrade to 65,535 with terms that they cannot decode. A log-only member of that release cannot halt, but rejects the
+ * entry because of those terms, and so keeps the group's version.
  */
 import type { Index } from '../../core/types.ts';
 import { encodeTerms, type SealTerms } from '../environment/seal.ts';

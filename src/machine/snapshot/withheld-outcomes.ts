@@ -12,7 +12,9 @@ import { type SessionOutcome, Sessions } from '../apply/sessions.ts';
 import { readSnapshotHeader, type SnapshotHeader } from './snapshot-header.ts';
 import { lengthBytes } from './snapshot-stream.ts';
 
-/** The one byte that starts no MessagePack value. A group with a lockout has a reducer, whose results are MessagePack. */
+/**
+ * The one byte that starts no MessagePack value. A group with a lockout has a reducer, whose results are MessagePack.
+ */
 const filler = 0xc1;
 
 const withheldReason = 'the reason is no longer known';

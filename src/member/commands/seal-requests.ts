@@ -6,8 +6,9 @@
  * - **An upgrade** waits for the lockout, and then carries the seal itself.
  * - **Any other group** is sealed as soon as its leader accepts that. Nothing waits for it.
  *
- * The first two also ask for the strict lockout (C45). A leader of 1.0.0-rc.3 cannot put that in force, and every member
- * rejects it. For the rest of that term, this member asks without it, so the rules run as they do in that release.
+ * The first two also ask for the strict lockout (C45). A leader of 1.0.0-rc.3 cannot put that in force, and every
+ * member rejects it. For the rest of that term, this member asks without it, so the rules run as they do in that
+ * release.
  *
  * With access control only an owner asks, because only an owner's lockout takes effect.
  */

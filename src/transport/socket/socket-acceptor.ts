@@ -1,7 +1,7 @@
 /**
  * Accepts a server's incoming WebSocket links. A client opens a channel on its signaling WebSocket if it can. Otherwise
- * the server sends it a single-use ticket in an encrypted signal (`encrypted-connection.ts`), and the client opens another
- * WebSocket with that ticket. Created by `flotilla serve`.
+ * the server sends it a single-use ticket in an encrypted signal (`encrypted-connection.ts`), and the client opens
+ * another WebSocket with that ticket. Created by `flotilla serve`.
  */
 import type { LinkReceiver } from '../../../signaling-server/protocol.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';

@@ -1,8 +1,8 @@
 /**
  * Carries a link in the binary messages of a signaling WebSocket, which saves the three round trips of opening a second
  * one. A socket carries one channel at a time. The client opens it and names it by its ephemeral public key, so that
- * the server can match it with the offer that follows. Used by `EncryptedConnection`, which encrypts the payloads, and by
- * `SocketAcceptor`.
+ * the server can match it with the offer that follows. Used by `EncryptedConnection`, which encrypts the payloads, and
+ * by `SocketAcceptor`.
  */
 import type { SharedSocket } from '../signaling/signaling-channel.ts';
 

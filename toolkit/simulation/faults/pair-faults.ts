@@ -1,6 +1,6 @@
 /**
- * Faults that target the protocol rules for two voters (W1 to W8). Random faults rarely reach these cases: the two voters
- * must be partitioned, and the next event must follow within milliseconds.
+ * Faults that target the protocol rules for two voters (W1 to W8). Random faults rarely reach these cases: the two
+ * voters must be partitioned, and the next event must follow within milliseconds.
  */
 import type { MembershipStep } from '../../../src/core/configuration.ts';
 import { isPair } from '../../../src/core/two-voters.ts';
