@@ -1,14 +1,14 @@
 /**
- * `npm run rules`: prints the tests of each rule in docs/internals/rules.md. A test belongs to the rules that its title
+ * `npm run rules`: prints the tests of each protocol rule in docs/internals. A test belongs to the rules that its title
  * begins with; a known bug of another project is tested where a title names one of its threads. Fails when a rule has
  * no test, or shares its id with another rule or with an invariant of the simulator.
  */
-import { readdirSync, readFileSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { findDuplicates, readInvariantIds, readRules, type Rule } from './rules/rule-ids.ts';
 import { command } from './shared/command-line.ts';
 
-const description = `Prints each rule of docs/internals/rules.md with its tests.
+const description = `Prints each protocol rule of docs/internals with its page and its tests.
 Fails when a rule has none, or a test names a rule that is not there.
 Also fails when an id is defined twice, even as an invariant in docs/internals/simulation.md.`;
 
@@ -112,7 +112,9 @@ function mentions(title: string, thread: string): boolean {
 // `head` closes the pipe when it has seen enough.
 process.stdout.on('error', () => process.exit());
 
-const rules = readRules(readFileSync('docs/internals/rules.md', 'utf8'));
+const rules = globSync('docs/internals/**/*.md')
+  .flatMap((page) => readRules(readFileSync(page, 'utf8')).map((rule) => ({ ...rule, page })))
+  .toSorted((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }));
 const invariantIds = readInvariantIds(readFileSync('docs/internals/simulation.md', 'utf8'));
 const tests = testFiles().flatMap(testsIn);
 const problems = findDuplicates(rules, invariantIds);
@@ -120,7 +122,7 @@ for (const rule of rules) {
   const found = tests.filter(isTestOf(rule));
   if (found.length === 0) problems.push(`${rule.id} has no test: ${rule.text}`);
   if (isCheck) continue;
-  console.log(`\n${rule.id} ${rule.text}`);
+  console.log(`\n${rule.id} (${rule.page}) ${rule.text}`);
   for (const { file, title } of found) console.log(`  ${file}: ${title}`);
 }
 const ids = new Set(rules.map(({ id }) => id));

@@ -13,7 +13,7 @@ import { progress } from './shared/figures.ts';
 import { runSeeds, seedsFrom } from './simulate-server/pool.ts';
 import { firstSeedOf, planNames } from './simulate-server/seed-plans.ts';
 
-const description = `Runs the server and browsers in virtual time, with faults and the operator's procedures (docs/internals/simulation.md).
+const description = `Runs the server and browsers in virtual time, with faults and the operator's procedures (docs/internals/server-simulation.md).
 Fails when an invariant is violated, or when the runs did not exercise what they should.
 
 A plan is a range of seeds, which decides the features of the runs:

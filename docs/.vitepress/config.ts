@@ -41,7 +41,7 @@ function book(folder: string): DefaultTheme.SidebarItem {
   const contents = { text: 'Contents', link: `/${folder}/` };
   return {
     text: itemOf(`${folder}/index`).text,
-    items: [contents, ...listedIn(opening, folder).map(itemOf), ...chapters],
+    items: [contents, ...listedIn(opening, folder).map(itemOf), ...chapters.filter(({ items }) => items?.length !== 0)],
   };
 }
 
@@ -54,7 +54,8 @@ const lookUpChapters = [
   chapter('Reference', ['api', 'errors', 'glossary', 'upgrading', 'changelog']),
   chapter('Examples', ['examples', ...inFolder('examples')]),
   chapter('Types and commands', inFolder('reference')),
-  chapter('Internals', ['architecture', ...inFolder('internals'), 'contributing', 'security-policy']),
+  book('internals'),
+  chapter('The project', ['architecture', 'contributing', 'security-policy']),
 ];
 
 const sidebar = [firstPages, ...lookUpChapters.map((each) => ({ ...each, collapsed: true }))];

@@ -1,4 +1,4 @@
-/** Reads the rules of docs/internals/rules.md, and checks that each id has one meaning. */
+/** Reads the protocol rules of a page in docs/internals, and checks that each id has one meaning. */
 
 export interface Rule {
   readonly id: string;

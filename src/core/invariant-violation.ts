@@ -1,6 +1,6 @@
 /**
  * Thrown when a replica detects a violated invariant. The replica stops, because continuing could corrupt the log.
- * `docs/internals/rules.md` lists the rules.
+ * The pages of `docs/internals` list the protocol rules.
  */
 export class InvariantViolation extends Error {
   override readonly name = 'InvariantViolation';

@@ -5,11 +5,11 @@
  *
  * "Paper" is Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (extended version).
  * "Dissertation" is Ongaro, "Consensus: Bridging Theory and Practice". Rule numbers such as E3 refer to
- * docs/internals/rules.md.
+ * docs/internals.
  */
 import type { Index, LeaderContact, NodeId, Term } from './types.ts';
 
-/** The algorithm's safety rules as pure functions. Ids such as E3 refer to `docs/internals/rules.md`. */
+/** The algorithm's safety rules as pure functions. Ids such as E3 are those of `docs/internals`. */
 export const standardRules = {
   /**
    * E3. Returns whether the candidate's log is at least as up to date as the voter's, which ends at `lastIndex` and

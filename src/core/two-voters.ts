@@ -1,6 +1,6 @@
 /**
- * Flexible quorums for groups of two voters (rules W1 to W9 in docs/internals/rules.md; Howard, Malkhi and Spiegelman,
- * "Flexible Paxos", 2016).
+ * Flexible quorums for groups of two voters (rules W1 to W9 in docs/internals/two-voters.md; Howard, Malkhi and
+ * Spiegelman, "Flexible Paxos", 2016).
  *
  * A majority of two is both, so with plain Raft, closing either browser would stop the group. Instead, an election
  * needs both votes, and the leader commits alone while the other voter is unresponsive. A leader that shuts down

@@ -1,7 +1,7 @@
 /**
  * Names every place that holds a group's text or secrets, and says what each deletion does with it. `deleteStored`
  * carries out this table, so a new place or a new deletion does not compile until all its cells are decided.
- * `docs/internals/mechanisms.md` has the same table in words.
+ * `docs/internals/deletion.md` has the same table in words.
  */
 
 /** In the order of deletion. `member` comes late, because a repeated deletion finds the others through its record. */

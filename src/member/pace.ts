@@ -1,6 +1,6 @@
 /**
  * Names the pace of a member, from which `TickPacer` derives its timer and the core's rest. "The pace of a group" in
- * docs/internals/mechanisms.md has the intervals and timeouts of each.
+ * docs/internals/member.md has the intervals and timeouts of each.
  */
 
 export type Pace =

@@ -189,7 +189,7 @@ test.each([1, 2, 3, 4, 5])('a change of account that fails at deletion %i can be
 });
 
 test('the internals have the table that the deletions follow', () => {
-  const lines = readFileSync('docs/internals/mechanisms.md', 'utf8').replaceAll(/[ `]/g, '').split('\n');
+  const lines = readFileSync('docs/internals/deletion.md', 'utf8').replaceAll(/[ `]/g, '').split('\n');
   const rows = places.map((place) => [place, ...Object.values(deletions).map((deletion) => deletion[place])]);
   for (const row of [['Place', ...Object.keys(deletions)], ...rows]) expect(lines).toContain(`|${row.join('|')}|`);
 });

@@ -1,5 +1,5 @@
 /*
- * Commit offers (R28 of docs/internals/rules.md) and the reads that go with them (Q10), among three fixed voters.
+ * Commit offers (R28 of docs/internals/raft-core.md) and the reads that go with them (Q10), among three fixed voters.
  * `two-voters.pml` has the offers together with membership changes and the W rules.
  *
  * An offer tells a follower that the log is committed up to an index as soon as the follower has stored it. Any append

@@ -1,5 +1,5 @@
 /*
- * The recovery of a server from a lost or rolled-back disk (docs/internals/rules.md), with two browsers.
+ * The recovery of a server from a lost or rolled-back disk (docs/internals/backups.md), with two browsers.
  * docs/internals/model-checking.md has the bounds, and what the model omits.
  *
  * The property: if a connected or connecting browser with write access has an acknowledged command, no recovery drops

@@ -215,28 +215,28 @@ const explainers: { readonly [Name in RuleName]: Explainer<Name> } = {
   },
   commitAlone: { source: 'Flexible Paxos', tell: (_, index) => `On my own, I can commit up to ${index}.` },
   mayLeaveVote: {
-    source: 'docs/internals/rules.md, W5 and W8',
+    source: 'docs/internals/two-voters.md, W5 and W8',
     tell: (_, isSo) =>
       isSo
         ? 'I cannot lead alone after a restart, so I may grant my vote to the other voter in advance.'
         : 'I may restart and continue as the only leader, so I do not grant my vote in advance.',
   },
   maySucceed: {
-    source: 'docs/internals/rules.md, T1 and W4',
+    source: 'docs/internals/two-voters.md, W4; docs/internals/raft-core.md, T1',
     tell: (_, isSo) =>
       isSo
         ? 'I have the entries that I need to succeed the leader.'
         : 'I am missing entries that I need to succeed the leader.',
   },
   mayLeadAlone: {
-    source: 'docs/internals/rules.md, W6',
+    source: 'docs/internals/two-voters.md, W6',
     tell: (_, isSo) =>
       isSo
         ? 'No candidate can be elected without my vote.'
         : 'After the next membership change, a candidate can be elected without my vote.',
   },
   mayCountLastVote: {
-    source: 'docs/internals/rules.md, W4',
+    source: 'docs/internals/two-voters.md, W4',
     tell: (_, isSo) =>
       isSo
         ? 'The previous leader granted me its vote when it left.'
@@ -319,12 +319,12 @@ const explainers: { readonly [Name in RuleName]: Explainer<Name> } = {
         : `Entries up to ${index} are still needed.`,
   },
   applicable: {
-    source: 'docs/internals/rules.md, R21',
+    source: 'docs/internals/raft-core.md, R21',
     tell: ({ commit, durable }, index) =>
       `My commit index is ${commit}, and my log is durable up to ${durable}, so I may apply up to ${index}.`,
   },
   followsOwnLog: {
-    source: 'docs/internals/rules.md, F1',
+    source: 'docs/internals/raft-core.md, F1',
     tell: (_, isSo) =>
       isSo
         ? 'The committed entries continue my log without a gap.'
@@ -376,7 +376,7 @@ function explainOffer(records: readonly TraceRecord[], place: number, record: De
   if (offered === null) return null;
   const { leaderCommit, verified } = record.decision.operands as Operands<'followerCommit'>;
   return {
-    source: 'docs/internals/rules.md, R28',
+    source: 'docs/internals/raft-core.md, R28',
     sentence:
       `The leader sent the commit index ${leaderCommit}, but it has stored up to ${offered} and needs only my copy, ` +
       `so I commit up to ${Math.min(offered, verified)} as soon as I have stored that.`,

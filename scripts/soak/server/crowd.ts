@@ -188,7 +188,7 @@ export class Crowd {
 
 /**
  * Waits until another voter has every committed entry and could continue alone. With two voters, a new leader first
- * needs an entry of its own term on both disks (W1 in docs/internals/rules.md).
+ * needs an entry of its own term on both disks (W1 in docs/internals/two-voters.md).
  * @returns whether this member is the leader, and so must transfer leadership
  */
 async function untilOthersHaveAll(group: List): Promise<boolean> {

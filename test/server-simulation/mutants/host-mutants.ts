@@ -17,7 +17,7 @@ import { StateComparison } from '../../../src/member/snapshots/state-comparison.
 
 export interface HostMutant {
   readonly name: string;
-  /** The mutant's row in docs/internals/rules.md. */
+  /** The protocol rule in docs/internals that the mutant breaks. */
   readonly breaks: string;
   readonly bug: string;
   /** Patches the bug into this process, and returns a function that removes it. */

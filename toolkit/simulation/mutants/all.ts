@@ -1,7 +1,7 @@
 /**
- * The mutants: known bugs of Raft implementations (see the tables in docs/internals/rules.md), reintroduced on purpose
- * to test that the checkers catch them. A mutant changes exactly one thing: a core rule, the core's behaviour, incoming
- * messages, the storage, the session table, the voter policy, or an access control rule.
+ * The mutants: known bugs of Raft implementations (see the tables in docs/internals/raft-core.md), reintroduced on
+ * purpose to test that the checkers catch them. A mutant changes exactly one thing: a core rule, the core's behaviour,
+ * incoming messages, the storage, the session table, the voter policy, or an access control rule.
  */
 import { type RuleName, standardRules } from '../../../src/core/safety-rules.ts';
 import type { PlanOptions } from '../plan-options.ts';

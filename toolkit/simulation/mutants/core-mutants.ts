@@ -236,7 +236,7 @@ class CountsTwice extends Raft {
 }
 
 /**
- * Each mutant's name, its rows in docs/internals/rules.md, a description of the bug, and the `Raft` subclass that has
+ * Each mutant's name, its rows in docs/internals, a description of the bug, and the `Raft` subclass that has
  * it.
  */
 const cores: readonly (readonly [string, string, string, typeof Raft])[] = [

@@ -13,7 +13,7 @@ export type MessageChange = (message: MemberMessage, raft: Raft | null) => Membe
 
 export interface Mutant extends StorageMutant {
   readonly name: string;
-  /** Its rows in docs/internals/rules.md: the rules that it breaks, then the bugs that others shipped, such as `A1`. */
+  /** Its rows in docs/internals: the protocol rules that it breaks, then the bugs that others shipped, such as `A1`. */
   readonly breaks: string;
   readonly bug: string;
   /** Rules of the core that are replaced by wrong versions. */

@@ -1,5 +1,5 @@
 /**
- * The access-control rules (P1 to P15 in docs/internals/rules.md), each as a small pure function. Every member
+ * The access-control rules (P1 to P15 in docs/internals/access-control.md), each as a small pure function. Every member
  * evaluates them when it applies an entry, so all reach the same decision. Mutation tests replace single rules with
  * broken versions.
  */
