@@ -17,7 +17,7 @@ const pages = new URL(`../../${buildFolder}/docs/`, import.meta.url);
 const textOf = (name: string): string => readFileSync(new URL(`${name}.md`, pages), 'utf8');
 
 /** Each page has the name that its first heading gives it. */
-function itemOf(name: string): DefaultTheme.SidebarItem {
+function itemOf(name: string): { text: string; link: string } {
   const [, title = name] = /^# (.*)/m.exec(textOf(name)) ?? [];
   return { text: name === 'index' ? 'Overview' : title.replaceAll('`', ''), link: `/${name}` };
 }
