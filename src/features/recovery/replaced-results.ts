@@ -33,10 +33,11 @@ export function resultsToKeep(context: FeatureContext, member: AnyMember, log: r
 
 /**
  * Returns whether the log has a result of this browser without a receipt, and the new member cannot tell whether it is
- * lost: because a snapshot skips it, or because no receipt has confirmed it yet, so that one still may.
+ * lost, because a snapshot skips it. If the new member applies that command itself, a receipt shows it. But a member
+ * in memory passes its state to the stored one as a snapshot, so it needs that receipt by now.
  */
 function hasUncheckedResult({ id, components }: AnyMember, log: readonly Entry[]): boolean {
-  const { raft, machine, receipts } = components;
+  const { raft, machine, receipts, replayCheck } = components;
   const own = commandsOfHost(log, id, machine).at(-1);
   // A recovery drops the receipts that it has not found, and those of a merged history.
   const isKeptReceipt = (entry: Entry): boolean =>
@@ -45,6 +46,7 @@ function hasUncheckedResult({ id, components }: AnyMember, log: readonly Entry[]
   const last = log.findLast((entry) => entry === own || isKeptReceipt(entry));
   if (last === undefined || last !== own || !receipts.check.isActive) return false;
   const sender = raft.entryAt(last.index)?.term === last.term ? receiptFor(raft, last.index)?.proposer : undefined;
-  const isUnchecked = (raft.snapshot?.index ?? 0) >= last.index || receipts.check.confirmed < last.index;
-  return isUnchecked && (sender === undefined || !haveSameHost(sender, id));
+  const isPassedOn = replayCheck?.isSecondary === true && receipts.check.confirmed < last.index;
+  const isSkipped = (raft.snapshot?.index ?? 0) >= last.index || isPassedOn;
+  return isSkipped && (sender === undefined || !haveSameHost(sender, id));
 }
