@@ -2,6 +2,7 @@
  * Computes the optimistic state: applies pending commands to a copy of the state. The replicated state does not change.
  */
 import { RaftError } from '../../errors.ts';
+import { TooMuchMemory } from '../data/plain-data.ts';
 import { convertPayload } from '../define/command-conversion.ts';
 import { bodyAt, decodePayload } from '../log/log-command.ts';
 import type { CommandOutcome, LogPosition, MachineDefinition, MachineInstance } from '../machine.ts';
@@ -112,6 +113,7 @@ export class OptimisticPreview<State> {
   /**
    * Like `apply`, and compares the outcome with that of a second run on the same state. The conversion and `migrate`
    * run only once, because they are not pinned here, and may read the real clock.
+   * @throws RaftError TOO_LARGE if the command would fill the memory of every member that applies it
    */
   applyTwice(bytes: Uint8Array, position: LogPosition, isClockDoubtful = false): TriedCommand {
     const call = { seal: this.seal, isPrediction: true };
@@ -125,6 +127,11 @@ export class OptimisticPreview<State> {
     // With `pinned: false`, correct rules may read the real clock.
     const twin = this.#definition.pinningOf?.(command.version) === 'own' ? this.#instance.fork?.() : undefined;
     const run = runGuessed(this.#instance, command);
+    if (run.outcome?.kind === 'rejected' && run.outcome.cause instanceof TooMuchMemory) {
+      const { cause } = run.outcome;
+      const message = `the command was not sent, because its state or result is too large: ${cause.message}`;
+      throw new RaftError('TOO_LARGE', message, { cause });
+    }
     const first = { outcome: run.outcome, state: this.#instance.plainState?.() };
     const difference = twin === undefined ? null : differenceOfSecondRun(first, twin, command);
     return { ...this.#predict(command, run, isClockDoubtful), difference };

@@ -46,6 +46,21 @@ export class NotPlain extends TypeError {
   }
 }
 
+/**
+ * Thrown for a value that exceeds `maxSize` only with its keys, and with `bytesOfObject` for each new object. Stored
+ * logs may have such values, so this never rejects a logged command: the sender refuses it beforehand (C50).
+ */
+export class TooMuchMemory extends RangeError {
+  override readonly name = 'TooMuchMemory';
+
+  static {
+    recognizeAcrossCopies(this, 'TooMuchMemory');
+  }
+}
+
+/** A longer key is counted also in a part that is shared, and not copied, because a snapshot repeats it. */
+const maxShortKey = 64;
+
 /** Objects with more fields than this are marked as canonical in a `WeakMap` instead of with private fields. */
 const manyFields = 32;
 
@@ -60,8 +75,8 @@ const manyElements = 64;
  * contains. One number holds both, so that a value without such parts costs no further field or lookup.
  */
 type Outline = number;
-const flags = { bytes: 1, table: 2 } as const;
-const level = 4;
+const flags = { bytes: 1, table: 2, longKey: 4 } as const;
+const level = 8;
 
 /** Returns the outline of two values together: the greater depth, and the flags of both. */
 function join(one: Outline, other: Outline): Outline {
@@ -84,7 +99,10 @@ interface CanonicalPass {
   readonly root: unknown;
   /** How much more may be copied before `root` is measured. See `beforeCopying`. */
   copyBudget: number;
+  /** Called for each `{}` that was not canonical yet. */
   readonly onEmptyObject?: (() => void) | undefined;
+  /** Whether to throw `TooMuchMemory`. */
+  readonly limitsMemory?: boolean | undefined;
 }
 
 /** The range of an array that must be visited, and the outline and the total size of the elements outside it. */
@@ -226,6 +244,7 @@ class CanonicalValue extends IdentityBase {
     let partsSize = keys.length * sizeOfValue;
     for (let i = 0; i < keys.length; i++) {
       const key = keys[i] ?? '';
+      if (key.length > maxShortKey) outline |= flags.longKey;
       const field = fields === null ? copy[key] : fields[i];
       if (typeof field === 'object' && field !== null && #outline in field) {
         // Fast path for fields that are already canonical. Most fields of a large object come from the previous state.
@@ -348,40 +367,63 @@ function beforeCopying(pass: CanonicalPass, bytes: number): void {
   pass.copyBudget -= bytesOfObject + bytes;
   if (pass.copyBudget >= 0 || pass.origin === 'decoded') return;
   pass.copyBudget = Infinity;
-  if (expandedSizeOf(pass.root, new Map(), 0) > maxSize + sizeOfValue) throw tooLarge();
+  if (exceedsLimit(pass.root, 'size')) throw tooLarge();
+  if (pass.limitsMemory === true) checkMemory(pass.root);
 }
 
-/**
- * Returns what `sizeOf` would return for the canonical form of a value, or any number above the limit. It checks
- * nothing else.
- * @param known the sizes of the objects so far, so that each is read once
- */
-function expandedSizeOf(value: unknown, known: Map<object, number>, depth: number): number {
-  if (typeof value !== 'object' || value === null || isCanonical(value)) return sizeOf(value);
-  if (isBytes(value)) return sizeOfValue + value.byteLength;
-  if (isTable(value)) return expandedSizeOf(Table.pagesOf(value), known, depth);
-  let size = known.get(value);
-  if (size !== undefined) return size;
-  size = sizeOfValue;
-  if (depth > maxDepth) return size;
-  // This ends a cycle.
-  known.set(value, size);
-  for (const part of Array.isArray(value) ? (value as unknown[]) : Object.values(value)) {
-    size += expandedSizeOf(part, known, depth + 1);
-    if (size > maxSize + sizeOfValue) break;
-  }
-  known.set(value, size);
-  return size;
+function checkMemory(value: unknown): void {
+  if (!exceedsLimit(value, 'memory')) return;
+  throw new TooMuchMemory(`with its keys and objects, the value exceeds the limit of ${maxSize} bytes`);
 }
+
+const hasLongKey = (value: unknown): boolean => (CanonicalValue.outlineOf(value) & flags.longKey) !== 0;
+
+/**
+ * Returns whether the canonical form of a value would exceed `maxSize`. It reads each object once, and checks nothing
+ * else.
+ * @param measure `size` counts as `sizeOf` does. For `memory`, see `TooMuchMemory`.
+ */
+function exceedsLimit(root: unknown, measure: 'size' | 'memory'): boolean {
+  const limit = maxSize + sizeOfValue;
+  const isMemory = measure === 'memory';
+  const known = new Map<object, number>();
+
+  function expandedSizeOf(value: unknown, depth: number): number {
+    if (typeof value !== 'object' || value === null) return sizeOf(value);
+    const isNew = !isCanonical(value);
+    if (!isNew && !(isMemory && hasLongKey(value))) return sizeOf(value);
+    if (isTable(value)) return expandedSizeOf(Table.pagesOf(value), depth);
+    let size = sizeOfValue + (isMemory && isNew ? bytesOfObject : 0);
+    if (isBytes(value)) return size + value.byteLength;
+    if (known.has(value) || depth > maxDepth) return known.get(value) ?? size;
+    // This ends a cycle.
+    known.set(value, size);
+    if (isMemory && !Array.isArray(value)) for (const key of Object.keys(value)) size += key.length;
+    for (const part of Array.isArray(value) ? (value as unknown[]) : Object.values(value)) {
+      size += expandedSizeOf(part, depth + 1);
+      if (size > limit) break;
+    }
+    known.set(value, size);
+    return size;
+  }
+
+  return expandedSizeOf(root, 0) > limit;
+}
+
+/** What a caller adds to the rules of a pass. */
+type PassOptions = Pick<CanonicalPass, 'onEmptyObject' | 'limitsMemory'>;
 
 function runPass(
   root: unknown,
-  rules: Pick<CanonicalPass, 'origin' | 'anyRealm' | 'onEmptyObject'>,
+  rules: Pick<CanonicalPass, 'origin' | 'anyRealm'> & PassOptions,
   previous?: unknown,
 ): unknown {
-  const { origin, anyRealm, onEmptyObject } = rules;
-  const pass = { origin, anyRealm, onEmptyObject, root, path: [], size: 0, copyBudget: uncheckedCopyBytes };
-  return CanonicalValue.visit(root, pass, previous);
+  const { origin, anyRealm, onEmptyObject, limitsMemory } = rules;
+  const copyBudget = uncheckedCopyBytes;
+  const pass = { origin, anyRealm, onEmptyObject, limitsMemory, root, path: [], size: 0, copyBudget };
+  const value = CanonicalValue.visit(root, pass, previous);
+  if (limitsMemory === true && hasLongKey(value)) checkMemory(value);
+  return value;
 }
 
 /**
@@ -389,16 +431,15 @@ function runPass(
  * are already canonical are shared and the rest is copied, so the caller may still mutate the original. Byte arrays
  * cannot be frozen, and are protected instead: see `protected-bytes.ts`.
  * @param previous the canonical value from which this one was derived. It saves time, and never affects the result.
- * @param onEmptyObject called for each `{}` that was not canonical yet
  * @throws NotPlain if the value is not plain data, is circular, or is too deep or too large
  */
-export function canonical<Value>(value: Value, previous?: unknown, onEmptyObject?: () => void): Value {
-  return runPass(value, { origin: 'computed', anyRealm: false, onEmptyObject }, previous) as Value;
+export function canonical<Value>(value: Value, previous?: unknown, options?: PassOptions): Value {
+  return runPass(value, { origin: 'computed', anyRealm: false, ...options }, previous) as Value;
 }
 
 /** Like `canonical`, but also accepts the tables of other copies of Flotilla, and converts them. */
-export function canonicalMixed<Value>(value: Value, previous?: unknown, onEmptyObject?: () => void): Value {
-  return runPass(value, { origin: 'mixed', anyRealm: false, onEmptyObject }, previous) as Value;
+export function canonicalMixed<Value>(value: Value, previous?: unknown, options?: PassOptions): Value {
+  return runPass(value, { origin: 'mixed', anyRealm: false, ...options }, previous) as Value;
 }
 
 /**
@@ -411,7 +452,7 @@ export function canonicalInput(value: unknown): unknown {
 
 /** Like `canonical` or `canonicalMixed`, for a machine's `initial`, which may come from another realm. */
 export function canonicalInitial<Value>(value: Value, origin: 'computed' | 'mixed'): Value {
-  return runPass(value, { origin, anyRealm: true }) as Value;
+  return runPass(value, { origin, anyRealm: true, limitsMemory: true }) as Value;
 }
 
 /** Returns the approximate encoded size of a canonical value in bytes, in constant time. */

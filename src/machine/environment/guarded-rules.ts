@@ -8,7 +8,7 @@ import { outerTablesOf, refuseClonedTables, replacesTable, withTableHint } from 
 import { type ApplyContext, checkPermission, copyContext, type May } from '../machine.ts';
 import type { Applied } from '../define/machine-options.ts';
 import { type canonical, holdsTables } from '../data/plain-data.ts';
-import { currentSeal, type ScopedRules } from './rules-scope.ts';
+import { currentSeal, isPredicting, type ScopedRules } from './rules-scope.ts';
 import { runRules } from './run-rules.ts';
 
 /** One version of a reducer. */
@@ -34,6 +34,7 @@ export function runCommand(
   const onEmptyObject = (): void => {
     emptyObjects++;
   };
+  const options = { onEmptyObject, limitsMemory: isPredicting() };
   let command: unknown;
   let state: unknown;
   let result: unknown;
@@ -46,8 +47,8 @@ export function runCommand(
       return rules.apply(intact, command, context);
     });
     if (applied.state === undefined) throw new Error('the machine must return { state, result }, synchronously');
-    state = rules.canonical(applied.state, before, onEmptyObject);
-    result = repaired(rules.canonical(applied.result, undefined, onEmptyObject));
+    state = rules.canonical(applied.state, before, options);
+    result = repaired(rules.canonical(applied.result, undefined, options));
   } catch (cause) {
     throw cause instanceof TypeError && checksTables() ? withTableHint(cause) : cause;
   }

@@ -60,7 +60,7 @@ export class CommandTrials<State> {
   /**
    * Tries a payload, and then calls `add`, which queues it.
    * @param time the current group time
-   * @throws RaftError NOT_DETERMINISTIC; or whatever `add` throws
+   * @throws RaftError NOT_DETERMINISTIC, TOO_LARGE; or whatever `add` throws
    */
   admit(payload: Uint8Array, time: number, add: () => ProposalHandle): ProposalHandle {
     const { clock, machine, seal, leaderClock, optimisticState } = this.#init;
