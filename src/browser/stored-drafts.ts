@@ -1,8 +1,8 @@
-/** Lists a group's drafts in `localStorage` for an erasure, which must reach them also without `trackSync`. */
+/** Lists a group's drafts in `localStorage` for the deletions, which must reach them also without `trackSync`. */
 import type { StoredDraftItem, StoredDrafts } from '../host/platform.ts';
 import type { GroupId } from '../ids.ts';
 import { isBefore, type ItemStamp } from '../storage/erasure-mark.ts';
-import { draftPrefix, markKeyOf, readCutoff, type TextStorage, writeCutoff } from './kept-text.ts';
+import { draftPrefix, markKeyOf, readCutoff, readObject, type TextStorage, writeCutoff } from './kept-text.ts';
 
 function stampIn(json: string | null): ItemStamp | null {
   try {
@@ -12,6 +12,11 @@ function stampIn(json: string | null): ItemStamp | null {
   } catch {
     return null;
   }
+}
+
+/** Returns whether a draft has input. One whose text is that of its field again has none. */
+function isTyped({ text, was, form }: Record<string, unknown>): boolean {
+  return typeof text === 'string' && (form !== undefined || text !== was);
 }
 
 export function storedDraftsIn(storage: TextStorage): StoredDrafts {
@@ -24,6 +29,10 @@ export function storedDraftsIn(storage: TextStorage): StoredDrafts {
         const stamp = key.startsWith(draftPrefix(group)) ? stampIn(storage.get(key)) : null;
         return stamp === null ? [] : [{ stamp, delete: () => storage.delete(key) }];
       });
+    },
+    hasInput(group) {
+      const keys = isTracked(group) ? storage.keys() : [];
+      return keys.some((key) => key.startsWith(draftPrefix(group)) && isTyped(readObject(storage, key)));
     },
     noteCutoff(group, cutoff) {
       if (isTracked(group) && isBefore(readCutoff(storage, group), cutoff)) writeCutoff(storage, group, cutoff);

@@ -7,9 +7,9 @@ import type { KeptCheck } from './stored-copy.ts';
 
 /**
  * Deletes the groups that have not been opened on `host` since `before`, except those that are open, have pending
- * or kept commands, or have no member that the host has seen in another browser.
+ * or kept commands or drafts, or have no member that the host has seen in another browser.
  * @param before a time in milliseconds since the Unix epoch
- * @param hasKept `hasKeptChanges` in a page. A process has no kept rows, and must not import IndexedDB's code.
+ * @param hasKept `hasKeptWork` in a page. A process has no kept rows, and must not import IndexedDB's code.
  * @returns the records of the deleted groups
  */
 export async function forgetUnused(host: Host, before: number, hasKept?: KeptCheck): Promise<readonly GroupRecord[]> {

@@ -73,7 +73,7 @@ export class StoredCopy {
 
   /**
    * Returns what a deletion would lose. Nobody else is known to have what cannot be read.
-   * @param hasKept `hasKeptChanges`. Custom storage needs none, so pages without `signOut` do not bundle it.
+   * @param hasKept `hasKeptWork`. Custom storage needs none, so pages without `signOut` do not bundle it.
    */
   async loss(hasKept?: KeptCheck): Promise<Loss | null> {
     try {

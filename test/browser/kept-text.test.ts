@@ -44,6 +44,14 @@ test('a sign-out leaves neither the name of the last user, nor her reminders, no
   expect(storage.keys()).toEqual([]);
 });
 
+test('a draft whose text is that of its field again holds up no deletion', () => {
+  const hasInput = (text: string): boolean => {
+    storage.set(`draft ${group} note`, JSON.stringify({ text, was: 'saved' }));
+    return storedDraftsIn(storage).hasInput(group);
+  };
+  expect(['saved', 'changed', ''].map(hasInput)).toEqual([false, true, true]);
+});
+
 test("a sign-out deletes the group's changes from the lists of the 0.8.0 starter", () => {
   storage.set('refused cards', JSON.stringify([{ board: group }, { board: other }]));
   storage.set('waiting changes', JSON.stringify([{ board: group }]));

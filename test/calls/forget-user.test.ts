@@ -148,6 +148,21 @@ test('deletes pending invites, held links, and the drafts of a group that is not
   expect(Object.keys(localStorage).sort()).toEqual(['flotilla.asked-to-persist', signOutName, 'theme']);
 });
 
+test.each([
+  ['a field', { text: 'typed', was: '' }],
+  ['a form', { text: '', was: '', form: {} }],
+])('deletes the draft of %s only with `discard`', async (_, draft) => {
+  const group = await create();
+  const key = `draft ${group.id} note`;
+  localStorage.setItem(`flotilla.kept.${group.id}`, '');
+  localStorage.setItem(key, JSON.stringify(draft));
+  vi.spyOn(AbortSignal, 'timeout').mockReturnValueOnce(AbortSignal.abort());
+  await expect(signOut({ id: group.id })).rejects.toMatchObject({ code: 'UNSENT_COMMANDS', outcome: 'not-done' });
+  expect(localStorage.getItem(key)).not.toBeNull();
+  await signOut({ id: group.id, discard: true });
+  expect(localStorage.getItem(key)).toBeNull();
+});
+
 test('leaves a request for cached pages that names no group, which makes an earlier release stop them all', async () => {
   await forget();
   expect(recentSignOuts().map(({ target }) => target)).toEqual([

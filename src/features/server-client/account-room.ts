@@ -409,7 +409,7 @@ class AccountRoom {
 
   async #refuseIfUnsaved(record: GroupRecord): Promise<void> {
     const { database, storedDrafts } = this.#init.host.internals().groups.platform;
-    const hasDrafts = (storedDrafts?.list(record.group).length ?? 0) > 0;
+    const hasDrafts = storedDrafts?.hasInput(record.group) === true;
     if (hasDrafts || (await hasKeptChanges(database, record.group)) || (await hasUnsent(database, record))) {
       throw unsavedWorkError(record);
     }

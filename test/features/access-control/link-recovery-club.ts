@@ -2,6 +2,7 @@
 import { expect } from 'vitest';
 import { type LinkQuestion, personalLinks } from '../../../src/group/personal-links.ts';
 import type { Host } from '../../../src/host/host.ts';
+import type { StoredDrafts } from '../../../src/host/platform.ts';
 import { type HostIdentity, makeIdentity } from '../../../src/identity/host-keys.ts';
 import type { PersonId } from '../../../src/ids.ts';
 import { MemoryDatabase, MemoryStores } from '../../../src/storage/memory.ts';
@@ -21,7 +22,10 @@ export type Platform = 'browser' | 'process' | 'previous';
 export class Device {
   readonly conflicts: string[] = [];
   readonly questions: LinkQuestion[] = [];
+  readonly enrolQuestions: LinkQuestion[] = [];
   readonly database: MemoryDatabase;
+  /** The drafts of the next host. */
+  storedDrafts: StoredDrafts | undefined;
   hasOutbox = false;
   /** Answers the question whether to recover. */
   answer: (question: LinkQuestion) => boolean | Promise<boolean> = () => true;
@@ -77,10 +81,11 @@ export class Device {
   /** Starts to open a link. Without one, opens the stored group, or creates one. */
   async start(link?: string): Promise<void> {
     const host = (this.#host ??= this.#openHost());
+    const { storedDrafts } = this;
+    if (storedDrafts) Object.assign(host.internals().groups.platform, { storedDrafts });
     const confirmLink = (question: LinkQuestion): boolean | Promise<boolean> => {
-      if (question.kind === 'enrol') return true;
-      this.questions.push(question);
-      return this.answer(question);
+      (question.kind === 'enrol' ? this.enrolQuestions : this.questions).push(question);
+      return question.kind === 'enrol' || this.answer(question);
     };
     const { hasOutbox: outbox, earlyCommit } = this;
     const options = { autopilot: false, snapshots: { trailingEntries: 0 }, confirmLink, outbox, earlyCommit };

@@ -1,5 +1,7 @@
 /** A visit by personal link changes a browser's store only while that is wanted, and takes no work for its user. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { draftPrefix } from '../../../src/browser/kept-text.ts';
+import { storedDraftsIn } from '../../../src/browser/stored-drafts.ts';
 import { VisitingBrowser } from '../../../src/features/access-control/personal/visiting-browser.ts';
 import type { VisitRequest } from '../../../src/host/feature-context.ts';
 import { decodeInvite } from '../../../src/identity/invite.ts';
@@ -19,6 +21,18 @@ describe('a visit', () => {
     await club.pass(10_000);
     expect(ann.group.users.list[0]?.devices).toHaveLength(2);
     expect(await failure).toMatchObject({ code: 'CLOSED' });
+  });
+
+  test('P54 says that it deletes a draft which has outlasted the stored group', async () => {
+    const { ann, phone, link } = await openClub();
+    const items = new Map([
+      [`flotilla.kept.${ann.group.id}`, ''],
+      [`${draftPrefix(ann.group.id)}note`, JSON.stringify({ text: 'typed', was: '' })],
+    ]);
+    const storage = { keys: () => [...items.keys()], get: (key: string) => items.get(key) ?? null };
+    phone.storedDrafts = storedDraftsIn({ ...storage, set: () => false, delete: () => undefined });
+    await phone.open(link);
+    expect(phone.enrolQuestions[0]?.paragraphs.join()).toContain('that text is deleted');
   });
 
   test('recovers nothing if its page closes before she confirms', async () => {

@@ -5,14 +5,20 @@ import { type GroupKeys, wasRemoved } from '../../../identity/stored-keys.ts';
 
 export type Question = Omit<LinkQuestion, 'signal'>;
 
-export function enrolQuestion(user: Question['user'], dropsBrowser: boolean, keys: GroupKeys | undefined): Question {
+/** @param hasDrafts whether the browser has drafts, which can outlast its record */
+export function enrolQuestion(
+  user: Question['user'],
+  dropsBrowser: boolean,
+  keys: GroupKeys | undefined,
+  hasDrafts = false,
+): Question {
   const name = user.name === '' ? "this link's user" : user.name;
   const paragraphs = [
     'Continue only if this is your own personal link. Anyone who uses this browser can then act as you.',
   ];
   if (wasRemoved(keys)) {
     paragraphs.push('This browser was removed earlier. Any changes that it had not saved are discarded.');
-  } else if (keys?.isOut === true) {
+  } else if (keys?.isOut === true || hasDrafts) {
     paragraphs.push('If another member has left unsaved text in this browser, that text is deleted.');
   }
   if (dropsBrowser) {

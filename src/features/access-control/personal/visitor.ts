@@ -78,7 +78,8 @@ export class Visitor {
       const mayVote = stored !== null && isVoter(member.configuration, stored.member);
       if (freshness === 'current' || mayVote || listedAs !== user.id) return 'done';
     } else {
-      const question = enrolQuestion(user, browserToDrop(table, replica) !== undefined, stored?.keys);
+      const dropsBrowser = browserToDrop(table, replica) !== undefined;
+      const question = enrolQuestion(user, dropsBrowser, stored?.keys, browser.hasDrafts);
       const answer = questions.answerTo(question);
       if (answer === undefined) return this.#ask(question, () => Boolean(replica.table?.device(browser.device)));
       if (!answer) throw declined();
