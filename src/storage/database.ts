@@ -155,7 +155,7 @@ export interface GroupRecord {
   /** Whether this host has created the group, and so becomes its owner if it gains roles (P58). @internal */
   readonly isCreator?: boolean;
   /** No command waits for one that another tab has made up to this time, in Unix milliseconds (D22). @internal */
-  readonly overtakenThrough?: number;
+  readonly overtakenThrough?: number | undefined;
   /** Whether the store's latest owner writes with `relaxed` durability. */
   readonly isRelaxed?: boolean;
   /** When this host last saw each of the other members. */

@@ -73,7 +73,7 @@ export class TabOrder implements GroupFeature {
         if (this.#readings === null && proposals.restored.length > 0) return Number.NEGATIVE_INFINITY;
         return this.#earliest(outbox())?.time ?? Infinity;
       },
-      latest: () => Math.max(...this.#others(outbox()).map(({ commands }) => commands.at(-1)?.time ?? -Infinity)),
+      latest: () => this.#latest(outbox()),
       heldUp: () => this.#heldUp(),
     };
     return () => void this.#senders.delete(proposals);
@@ -87,6 +87,10 @@ export class TabOrder implements GroupFeature {
     const { machine } = this.#context.replicas.networked.member.components;
     const applied = session === null ? 0 : machine.lastOf(session);
     return commands.find(({ sequence, time }) => sequence > applied && time > this.#overtakenThrough);
+  }
+
+  #latest(own: number | null): number {
+    return Math.max(...this.#others(own).map(({ commands }) => commands.at(-1)?.time ?? -Infinity));
   }
 
   #earliest(own: number | null): Earliest | undefined {
@@ -117,6 +121,7 @@ export class TabOrder implements GroupFeature {
       const readings = isAlone ? [] : await Promise.all(numbers.map(readOne));
       if (!isAlone) this.#overtake((await database.group(record.group))?.overtakenThrough);
       this.#readings = new Map(readings);
+      if (!isAlone) await this.#dropFutureOvertaking();
       this.#retry();
     });
   }
@@ -147,6 +152,17 @@ export class TabOrder implements GroupFeature {
 
   #overtake(through = Number.NEGATIVE_INFINITY): void {
     this.#overtakenThrough = Math.max(this.#overtakenThrough, through);
+  }
+
+  /**
+   * Ends the effect of `sendAnyway` if the clock has been set back since, because it would also cover new commands.
+   * While an outbox has a command of that time, new ones are later.
+   */
+  async #dropFutureOvertaking(): Promise<void> {
+    const { platform, record } = this.#context;
+    if (this.#overtakenThrough <= Math.max(platform.clock.wallTime(), this.#latest(null))) return;
+    this.#overtakenThrough = Number.NEGATIVE_INFINITY;
+    await this.#stores.database.updateGroup(record.group, { overtakenThrough: undefined });
   }
 
   #retry(): void {

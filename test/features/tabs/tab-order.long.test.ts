@@ -42,6 +42,18 @@ test('D22 changes in open tabs commit in the order in which she has made them', 
   expect(saved()).toEqual(['0', '1', '2', '3', '4']);
 });
 
+test('D22 a change keeps its place although the clock was set back before it', async () => {
+  const { cluster, tabs, first, second, submit, cutOff, saved } = await meet();
+  await cutOff();
+  await cluster.advance(10_000);
+  await submit(second, 'early');
+  for (const tab of tabs) await tab.jumpClock(-3_600_000);
+  await submit(first, 'late');
+  await cluster.heal();
+  await cluster.advance(30_000);
+  expect(saved()).toEqual(['early', 'late']);
+});
+
 test("D22 a command follows a closed tab's that it lists, also without a tracker", async () => {
   const cluster = await openCluster({ machine: list, members: 4, tabs: 2, outbox: true });
   onTestFinished(() => cluster.close());
@@ -84,6 +96,31 @@ test('D22 a change in a frozen tab holds up later ones, until she sends them any
   await frozen.undo();
   await cluster.advance(30_000);
   expect(saved()).toEqual(['late', 'later', 'early']);
+});
+
+test('D22 sending anyway does not end the order of changes after the clock is set back', async () => {
+  const { cluster, tabs, first, second, submit, cutOff, saved } = await meet();
+  const outage = await cutOff();
+  await cluster.advance(10_000);
+  await submit(second, 'held');
+  const frozen = await second.freeze();
+  await submit(first, 'forced');
+  await outage.undo();
+  await cluster.advance(30_000);
+  await cluster.wait(first.group.sendAnyway());
+  await cluster.advance(1000);
+  await frozen.undo();
+  await cluster.advance(30_000);
+
+  for (const tab of tabs) await tab.jumpClock(-3_600_000);
+  await cutOff();
+  await cluster.advance(10_000);
+  await submit(second, 'early', 5000);
+  expect(first.group.pendingInOtherTabs.getSnapshot()).toBe(1);
+  await submit(first, 'late');
+  await cluster.heal();
+  await cluster.advance(30_000);
+  expect(saved()).toEqual(['forced', 'held', 'early', 'late']);
 });
 
 test('D22 a change that has committed holds nothing up, although its frozen tab still stores it', async () => {
