@@ -103,6 +103,16 @@ export interface Placement {
   readonly last: number;
 }
 
+/** Returns how many of an outbox's first commands have a sequence number, and the lowest of those numbers. */
+export function sequencesIn({ placement, commands }: OutboxContent): {
+  readonly count: number;
+  readonly first: number;
+} {
+  const { next = 1, last = 0 } = placement ?? {};
+  const count = commands.filter(({ number }) => number <= last).length;
+  return { count, first: next - count };
+}
+
 /** The persisted outbox: a member's own pending commands, which survive a restart. */
 export interface OutboxContent {
   /** The commands' sequence numbers; null if none has been assigned. */

@@ -10,7 +10,14 @@ import { isBytes } from '../realms.ts';
 import type { Maker } from './browser-user.ts';
 import type { RecordChange } from './record-tables.ts';
 import { addChecksums, checksumOf, decodeRecord, encodeRecord } from './record-format.ts';
-import { emptyOutbox, type OutboxChange, type OutboxContent, type Placement, type StoredProposal } from './storage.ts';
+import {
+  emptyOutbox,
+  type OutboxChange,
+  type OutboxContent,
+  type Placement,
+  sequencesIn,
+  type StoredProposal,
+} from './storage.ts';
 import type { PlannedChanges } from './stored-entries.ts';
 
 export interface PlannedOutbox extends PlannedChanges {
@@ -57,8 +64,7 @@ export class StoredOutbox {
     this.#lastSlot = records.at(-1)?.[0] ?? 0;
     this.#placement = placement;
     this.#loaded = { placement, commands: commands.sort((one, other) => one.number - other.number) };
-    const { last = 0, next = 1 } = placement ?? {};
-    if (commands.filter(({ number }) => number <= last).length >= next) {
+    if (sequencesIn(this.#loaded).first < 1) {
       throw new RaftError(
         'STORAGE_CORRUPT',
         'the outbox has more sent commands than sequence numbers; rejoin the group as a new member',

@@ -15,7 +15,7 @@ import { isCommand, type SessionId } from '../../machine/log/log-command.ts';
 import type { Proposals } from '../../member/commands/proposals.ts';
 import { SerialQueue } from '../../queue.ts';
 import { outboxStore } from '../../storage/cross-tab-database.ts';
-import type { OutboxContent } from '../../storage/storage.ts';
+import { type OutboxContent, sequencesIn } from '../../storage/storage.ts';
 
 /** The pause between two readings while a command waits. It doubles until that wait ends, or its cause changes. */
 const pauseMs = { first: 20, last: 1000 };
@@ -134,16 +134,16 @@ export class TabOrder implements GroupFeature {
     return this.#readings !== null && [...counts].every(isCovered);
   }
 
-  #readingOf({ placement, commands: stored }: OutboxContent): Reading {
-    const { session = null, next = 1, last = 0 } = placement ?? {};
-    const firstSequence = next - stored.filter(({ number }) => number <= last).length;
+  #readingOf(content: OutboxContent): Reading {
+    const { placement, commands: stored } = content;
+    const { count, first } = sequencesIn(content);
     let latest = 0;
-    const commands = stored.flatMap(({ number, time, payload }, i) => {
+    const commands = stored.flatMap(({ time, payload }, i) => {
       latest = Math.max(latest, time);
-      return isCommand(payload) ? [{ time: latest, sequence: number <= last ? firstSequence + i : Infinity }] : [];
+      return isCommand(payload) ? [{ time: latest, sequence: i < count ? first + i : Infinity }] : [];
     });
     return {
-      session: session as SessionId | null,
+      session: (placement?.session ?? null) as SessionId | null,
       commands,
       count: stored.length,
       needsOtherCode: needsOtherCode(stored, this.#context.machine),
