@@ -6,8 +6,8 @@
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { AnyReplica, GroupFeature } from '../../host/feature.ts';
 import { partBytes } from '../../member/snapshots/snapshot-options.ts';
-import { resultOf } from '../../storage/storage.ts';
 import type { Snapshot } from '../../core/types.ts';
+import { copySnapshotOf } from './running-log.ts';
 
 interface StaleSnapshot {
   readonly snapshot: Snapshot;
@@ -41,11 +41,9 @@ export function staleSnapshot(context: FeatureContext): GroupFeature {
 }
 
 function snapshotOf({ member }: AnyReplica): StaleSnapshot | null {
-  const { raft, storage } = member.components;
-  const { snapshot } = raft;
+  const { snapshot } = member.components.raft;
   if (snapshot === null) return null;
-  const read = (offset: number): Promise<Uint8Array> =>
-    resultOf((done) => storage.readSnapshot(snapshot, offset, Math.min(partBytes, snapshot.bytes - offset), done));
   const offsets = Array.from({ length: Math.ceil(snapshot.bytes / partBytes) }, (_, i) => i * partBytes);
-  return { snapshot, chunks: Promise.all(offsets.map(read)).catch(() => []) };
+  const chunks = copySnapshotOf(member).then((read) => Promise.all(offsets.map((offset) => read(offset, partBytes))));
+  return { snapshot, chunks: chunks.catch(() => []) };
 }
