@@ -146,6 +146,28 @@ test('C42 an author who crashes at her result, and returns to a snapshot, keeps 
   expect(await cluster.wait(ann.group.listCopies())).toMatchObject([{ isComplete: true }]);
 });
 
+test('C42 a result that only a secondary tab has shown stays in a copy', async () => {
+  collectWarnings();
+  const cluster = await openCluster({ machine: marks('x'), members: 4, tabs: 2 });
+  onTestFinished(() => cluster.close());
+  const [ann = expect.fail(), , primary = ann, secondary = ann] = cluster.members;
+  await ann.propose('first');
+  await secondary.reload({ machine: marks('y') });
+  await cluster.advance(20_000);
+  await secondary.propose('b?');
+  expect(viewOf(secondary)).toBe('by');
+  while (partsOf(secondary).receipts.sender.isOwing) await cluster.advance(1);
+  const frozen = await secondary.freeze();
+  await cluster.advance(60_000);
+  await cluster.wait(ann.group.acceptReplay());
+  await cluster.advance(10_000);
+  expect([viewOf(primary), await cluster.wait(primary.group.listCopies())]).toEqual(['bx', []]);
+  await frozen.undo();
+  await cluster.advance(30_000);
+  expect(viewOf(secondary)).toBe('bx');
+  expect(await cluster.wait(secondary.group.listCopies())).toHaveLength(1);
+});
+
 describe('C44 if nobody who is online has the saved state', () => {
   test('a member that accepts its own overrules the author, who keeps a copy', async () => {
     const { cluster, ann, ben, views } = await meet('xyy');
