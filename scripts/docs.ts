@@ -4,7 +4,7 @@ import { build as buildDemo } from 'vite';
 import { build } from 'vitepress';
 import { writePages } from './docs/pages.ts';
 import { makePortable } from './docs/portable.ts';
-import { writeReference } from './docs/reference.ts';
+import { writeReference } from './reference/entry-pages.ts';
 import { command } from './shared/command-line.ts';
 import { at } from './shared/pages.ts';
 import { pathsBelow } from './shared/paths-below.ts';
