@@ -50,7 +50,8 @@ export async function databaseNames(): Promise<string[]> {
 }
 
 /**
- * Lists every Flotilla store of this origin and verifies its checksums. Reads all snapshots, so it can be slow.
+ * Lists every Flotilla store of this origin and verifies its checksums. Reads all snapshots, so it can be slow. The
+ * reports contain no keys, secrets or tokens.
  * @throws RaftError NOT_SUPPORTED, STORAGE_FAILED, STORAGE_CORRUPT, ABORTED
  */
 export async function inspectStorage(options: InspectOptions = {}): Promise<readonly StoredReport[]> {
@@ -77,7 +78,8 @@ async function inspectAll(signal: AbortSignal | undefined): Promise<readonly Sto
 }
 
 /**
- * Describes a backup file made with `exportStore` and verifies its checksums, without importing it.
+ * Describes a backup file made with `exportStore` and verifies its checksums, without importing it. The report contains
+ * no keys, secrets or tokens.
  * @throws RaftError INVALID_ARGUMENT if the file is damaged or not a backup; ABORTED
  */
 export async function inspectStoreFile(file: Blob, options: Options = {}): Promise<StoreReport> {

@@ -33,8 +33,10 @@ export interface PersonalLinks {
   /** The links of all users. The array is referentially stable until it changes, which the `status` event reports. */
   get list(): readonly PersonalLinkEntry[];
   /**
-   * Creates the current user's link, and ends her earlier ones. **Whoever has the link can act as her, and can lock her
-   * out.** After a failure, show the error's `userMessage` and call it again, because her earlier link may still end.
+   * Creates the current user's link, and ends her earlier ones and her unused device link. It tries random keys until
+   * one has the mark of a link, which can take several seconds in Node. Allow for that in `timeoutMs`. **Whoever has
+   * the link can act as her, and can lock her out.** After a failure, show the error's `userMessage` and call it again,
+   * because her earlier link may still end.
    * @throws RaftError NOT_ALLOWED for an account or a server; any error of `propose`
    */
   create(options?: CallOptions): Promise<NewPersonalLink>;

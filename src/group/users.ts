@@ -56,6 +56,7 @@ export interface UserEntry extends Author {
    * joined with one of its initial invites.
    */
   readonly invitedBy: PersonId | null;
+  /** The id of the invite that this user joined with. Null for the group's initial users. */
   readonly cameBy: InviteId | null;
   /** When the user last sent a command, in milliseconds since the Unix epoch, accurate to about a minute. */
   readonly lastSeen: number;

@@ -33,7 +33,10 @@ export interface MemberMetrics {
   };
   /** Latencies in milliseconds. For local commands, `commit` is the sum of `waiting`, `network` and `apply`. */
   readonly histograms: {
-    /** The end-to-end latency of a committed or rejected proposal, from the call to its outcome. */
+    /**
+     * The end-to-end latency of a committed or rejected proposal, from the call to its outcome. It is the sum of
+     * `waiting`, `network` and `apply`.
+     */
     readonly commit: HistogramReading;
     /** The time from the call until the command was appended to the log (on a leader) or forwarded (on a follower). */
     readonly waiting: HistogramReading;

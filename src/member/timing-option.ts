@@ -11,9 +11,9 @@ export interface TimingOptions {
    */
   readonly heartbeatIntervalMs?: number | undefined;
   /**
-   * The minimum time without contact before this member starts an election, or steps down as the leader, in
-   * milliseconds. From 300 to 60,000, at least twice `heartbeatIntervalMs`, and rounded up to a multiple of 50.
-   * Default: 1,000. A value above 5,000 causes a warning, because the links of a silent leader close first.
+   * The minimum time without contact, over a link that is open, before this member starts an election, or steps down as
+   * the leader, in milliseconds. From 300 to 60,000, at least twice `heartbeatIntervalMs`, and rounded up to a multiple
+   * of 50. Default: 1,000. A value above 5,000 causes a warning, because the links of a silent leader close first.
    */
   readonly electionTimeoutMs?: number | undefined;
 }

@@ -49,7 +49,10 @@ export interface NodeHostOptions {
   readonly directory?: string;
   /** Stores nothing, so the member's data is lost when the process exits. */
   readonly storage?: 'memory';
-  /** An open database to use instead of `directory`. Only one host can use it at a time. Close it after its groups. */
+  /**
+   * An open database to use instead of `directory`, such as a `LevelDatabase` or a [custom
+   * one](docs/raft/custom-storage.md). Only one host can use it at a time. Close it after its groups.
+   */
   readonly database?: Database;
   /**
    * STUN and TURN servers for connecting members on different networks, or a function, optionally async, that returns

@@ -104,12 +104,14 @@ export interface PageFacts {
   readonly isPhone: boolean;
 }
 
-/** The policy by which the leader automatically promotes and demotes voters. */
+/**
+ * The policy by which the leader automatically promotes and demotes voters. The option `autopilot` can set any field.
+ */
 export interface VoterPolicy {
   /**
-   * The maximum number of voters, an odd number. Default: 5. From three members on, the target is the number of online
-   * browsers, rounded down to an odd number but at least 3. If the group has servers, the target is instead small
-   * enough for the servers to keep a quorum on their own.
+   * The maximum number of voters: 1, 3, 5, 7 or 9. Default: 5. From three members on, the target is the number of
+   * online browsers, rounded down to an odd number but at least 3. If the group has servers, the target is instead
+   * small enough for the servers to keep a quorum on their own.
    */
   readonly voters: number;
   /**
@@ -121,17 +123,19 @@ export interface VoterPolicy {
   readonly minVoters?: number | undefined;
   /**
    * How many members vote in a group of two. With 2, the group stalls only if the leader disappears without closing
-   * gracefully. With 1, it stalls whenever the voter is offline, and committed data may be on a single disk.
+   * gracefully. With 1, it stalls whenever the voter is offline, and committed data may be on a single disk. Default:
+   * 2.
    */
   readonly votersOfTwo: 1 | 2;
   /**
-   * How long a member must be online before it is promoted to voter, in milliseconds. Skipped if there is only one
-   * voter.
+   * How long a member must be online before it is promoted to voter, in milliseconds. The second voter and a hidden
+   * phone's successor do not wait. Default: 2,000.
    */
   readonly stableMs: number;
   /**
    * How long an unreachable voter keeps its vote before it is demoted, in milliseconds. A voter that closes gracefully
-   * is demoted without this delay, and one that is receiving a snapshot does not count as unreachable.
+   * is demoted without this delay, if `minVoters` allows, and one that is receiving a snapshot does not count as
+   * unreachable. Default: 3,000.
    */
   readonly vanishedMs: number;
   /**

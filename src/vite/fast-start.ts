@@ -9,8 +9,8 @@ import { shell } from './fast-start/shell.ts';
 /** Options of `fastStart`. */
 export interface FastStartOptions {
   /**
-   * The address that the page passes as `signaling` or `server`. By default the page does not connect early. Omit it if
-   * the page passes a `token`, or changes its session cookie before it opens a group.
+   * The address that the page passes as `signaling` or `server`. Vite's `base` is not added. By default the page does
+   * not connect early. Omit it if the page passes a `token`, or changes its session cookie before it opens a group.
    */
   readonly url?: string;
   /** The address that the page's `iceServers` function fetches. A first visit fetches it early. Needs `url`. */

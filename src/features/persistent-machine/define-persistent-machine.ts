@@ -17,7 +17,7 @@ export interface PersistentMachineOptions<State, Context extends ApplyContext = 
 > {
   /**
    * Opens the database of this browser's or process's member. It is called each time that member starts, and in a
-   * browser only in the primary tab.
+   * browser only in the primary tab. Use one database for each group and host.
    */
   open(owner: DatabaseOwner): PersistentMachine<State, Context> | Promise<PersistentMachine<State, Context>>;
   /**

@@ -29,9 +29,9 @@ import { roomProgress } from './room.ts';
 export interface NamedRoomOptions<State, Command, Result, Value>
   extends GroupOptions<State, Command, Result, Value>, ServerOption, Pick<WaitOptions, 'waiting'> {
   /**
-   * The room name, 1 to 256 characters. Anyone who knows it can try to join, so choose one that is hard to guess.
-   * If `server` is the address of a name (`/g/NAME`), that is the default, provided that the server has `authorize` or
-   * the room has a `password`.
+   * The room name, 1 to 256 characters. Anyone who knows it can try to join, so choose one that is hard to guess. If
+   * `server` is the address of a name (`/g/NAME`), that is the default, provided that the server has `authorize` or the
+   * room has a `password`. With neither, the call fails with INVALID_ARGUMENT, unless this browser has stored the room.
    */
   readonly name?: string;
   /** An optional password of 1 to 256 characters. All members must use the same one. */

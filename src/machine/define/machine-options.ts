@@ -48,6 +48,7 @@ export interface MachineOptions<State, Command, Result> {
    * arguments. If it throws, the command is rejected on every member and the state is unchanged.
    */
   apply(state: State, command: Command, context: ApplyContext): Applied<State, Result>;
+  /** Enables access control: see `PeopleMachineOptions`, and `docs/guides/access-control.md` in this package. */
   readonly may?: undefined;
   /**
    * Whether the clocks and `Math.random` follow from the log entry while a command is applied or predicted, also inside

@@ -30,7 +30,9 @@ export interface BackendOpenOptions<State, Command, Result>
   extends CallOptions, Omit<OpeningOptions<unknown>, NotForBackends> {
   /** The namespace of the document or tenant: up to 128 letters, digits, `-` and `_`. */
   readonly name: string;
-  /** The group's state machine, as the pages have it. */
+  /**
+   * The group's state machine, as the pages have it. One with another name than the group's fails with WRONG_MACHINE.
+   */
   readonly machine: MachineDefinition<State, Command, Result>;
   /** The group to open, if pages have registered several under the namespace. With `id`, no group is created. */
   readonly id?: GroupId | undefined;

@@ -9,9 +9,12 @@ export interface ReleasesOptions {
   readonly export?: string | undefined;
   /** The folder of the machine's releases, relative to Vite's root. Each machine needs its own. Default: `releases`. */
   readonly folder?: string | undefined;
-  /** Has no effect, because the checks of a deployment always run. */
+  /** Has no effect, because the checks of a deployment always run. `false` is refused. */
   readonly strict?: true | undefined;
-  /** The URL of the live site. Default: what `flotilla deploy` has recorded, or the host names. */
+  /**
+   * The URL of the [live site](docs/guides/releases.md#protect-the-live-site). Default: what `flotilla deploy` has
+   * recorded, or the host names.
+   */
   readonly site?: string | undefined;
 }
 

@@ -9,9 +9,15 @@ import type { SignalingWorkerOptions } from '../signaling/signaling-worker.ts';
  * further WebSocket of each hosted group, whose ticket a page can only have received over an authorized connection.
  */
 export interface HostingWorkerOptions<Env> extends SignalingWorkerOptions<Env> {
-  /** How many groups the Worker hosts in total. Further groups run in their browsers only. Default: 2,000. */
+  /**
+   * How many groups the Worker hosts in total. Further groups run in their browsers only, and `status().problem` says
+   * why. Default: 2,000.
+   */
   readonly maxGroups?: number;
-  /** The maximum size of each group, in bytes. Its sessions count only beyond five times this size. Default: 1 MB. */
+  /**
+   * The maximum size of each group, in bytes. Its sessions count only beyond five times this size. A larger group runs
+   * in its browsers only, until its state shrinks. Default: 1 MB.
+   */
   readonly maxGroupBytes?: number;
   /**
    * How long all groups must be idle before the object hibernates although pages are connected, in milliseconds. At

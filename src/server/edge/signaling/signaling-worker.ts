@@ -4,20 +4,24 @@
 export interface SignalingWorkerLimits {
   /**
    * The requests that one IP address (IPv6: one /64 network) may cause per day, in UTC. A connection counts as two
-   * requests, and 20 messages as one. Default: 10,000, a tenth of the free plan.
+   * requests, and 20 messages as one. The address is then refused until 00:00 UTC. Default: 10,000, a tenth of the free
+   * plan.
    */
   readonly maxDailyRequestsPerAddress?: number;
   readonly maxConnections?: number;
-  /** Default: 256. */
+  /** For a school or an office behind one address, raise this and the daily share. Default: 256. */
   readonly maxConnectionsPerAddress?: number;
-  /** Default and maximum: 32. */
+  /** Default and maximum: 32, because Cloudflare keeps only 16 KiB for each socket during hibernation. */
   readonly maxTopicsPerPeer?: number;
   readonly maxPeersPerTopic?: number;
   readonly maxMessageBytes?: number;
   readonly maxMessagesPerSecond?: number;
   readonly maxFaults?: number;
   readonly handshakeMs?: number;
-  /** How long a connection may be silent before it is closed. Default: 3 minutes, as hidden tabs probe rarely. */
+  /**
+   * How long a connection may be silent before it is closed. A Worker cannot send pings, so it checks only when another
+   * client is active. Default: 3 minutes, as hidden tabs probe rarely.
+   */
   readonly silentMs?: number;
 }
 
@@ -25,7 +29,8 @@ export interface SignalingWorkerLimits {
 export interface SignalingWorkerOptions<Env> {
   /**
    * The origins whose pages may connect, besides the Worker's own: a list such as `['https://*.example.org']`, or a
-   * synchronous function. `null` allows all. Default: `localhost`, `*.localhost`, `127.0.0.1` and `[::1]`, on any port.
+   * synchronous function. `null` allows all. It restricts only browsers. Default: `localhost`, `*.localhost`,
+   * `127.0.0.1` and `[::1]`, on any port.
    */
   readonly allowedOrigins?: readonly string[] | ((origin: string) => boolean) | null;
   /**
