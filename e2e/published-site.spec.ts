@@ -140,6 +140,9 @@ test('the published documentation loads, although Cloudflare removes `.html` fro
   };
   await open('docs/teaching/visualizer.html#publish-the-site', 200, /Teaching Raft/);
   await expect(page.locator('#publish-the-site')).toBeInViewport();
+  // The page's earlier address leads there too.
+  await page.goto(`${site}docs/teaching.html#grade-traces`);
+  await expect(page).toHaveURL(/\/docs\/teaching\/visualizer(\.html)?#grade-traces$/);
   await open('docs/guides/signaling-worker', 200, /Signaling on Cloudflare/);
   // This page has the name of a folder.
   await open('docs/examples.html', 200, /Examples/);
@@ -147,7 +150,7 @@ test('the published documentation loads, although Cloudflare removes `.html` fro
   await page.getByRole('button', { name: 'Search' }).click();
   await page.getByRole('searchbox').fill('createGroup');
   await page.getByRole('option', { name: 'flotilla > Calls and classes > createGroup' }).click();
-  await expect(page).toHaveURL(`${site}docs/reference/flotilla.html#createGroup`);
+  await expect(page).toHaveURL(`${site}docs/reference/flotilla.html#creategroup`);
 
   expect((await page.goto(`${site}no/such-page`))?.status()).toBe(404);
   await page.getByRole('link', { name: 'documentation' }).click();

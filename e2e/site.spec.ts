@@ -71,7 +71,7 @@ test('the documentation site works under a subpath, and its search ranks the rig
 
   await page.getByRole('searchbox').fill('createGroup');
   await page.getByRole('option', { name: 'flotilla > Calls and classes > createGroup' }).click();
-  await expect(page).toHaveURL(`${site}docs/reference/flotilla.html#createGroup`);
+  await expect(page).toHaveURL(`${site}docs/reference/flotilla.html#creategroup`);
   // Links must still resolve correctly after client-side navigation.
   await page.getByRole('banner').getByRole('link', { name: 'Docs', exact: true }).click();
   await expect(page).toHaveURL(`${site}docs/`);

@@ -5,7 +5,7 @@ import { runStep } from './steps.ts';
 /** The checks, slowest first. Each is also an npm script. */
 const checks = {
   lint: 'types and lint',
-  api: 'what users can call',
+  api: 'what users can call, and its reference',
   starter: 'types and lint of the starter and the templates',
   unused: 'unused code',
   layers: 'import directions',

@@ -2,9 +2,9 @@
 import { copyFileSync, existsSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { build as buildDemo } from 'vite';
 import { build } from 'vitepress';
+import { writeRedirects } from './docs/moved-pages.ts';
 import { writePages } from './docs/pages.ts';
 import { makePortable } from './docs/portable.ts';
-import { writeReference } from './reference/entry-pages.ts';
 import { command } from './shared/command-line.ts';
 import { at } from './shared/pages.ts';
 import { pathsBelow } from './shared/paths-below.ts';
@@ -51,13 +51,13 @@ function findDeadLinks(): string[] {
 
 rmSync(markdown, { recursive: true, force: true });
 writePages(markdown);
-await writeReference(markdown);
 await buildDemo({ configFile: at('vite.config.ts'), logLevel: 'warn', build: { outDir: at(site) } });
 await build('docs', {
   // By default it is beside the configuration, where two builds at once would collide.
   onAfterConfigResolve: (config) => void (config.tempDir = at(`${folder}/docs-temp`)),
 });
 makePortable(`${site}/docs`, isForWorker ? '/docs/' : null);
+writeRedirects(site);
 // Cloudflare serves the nearest 404 page. That of the documentation works only in its own folder.
 if (isForWorker) copyFileSync(at('scripts/deploy/404.html'), `${site}/404.html`);
 const dead = findDeadLinks();

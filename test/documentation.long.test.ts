@@ -35,6 +35,9 @@ declare global {
   const formDraft: typeof flotilla.formDraft;
   const showSyncStatus: typeof flotilla.showSyncStatus;
   const explainFailure: typeof flotilla.explainFailure;
+  const hooksFor: typeof import('flotilla/react').hooksFor;
+  const useOpenGroup: typeof import('flotilla/react').useOpenGroup;
+  const expect: typeof import('vitest').expect;
   type Lesson = LabLesson;
 
   const machine: flotilla.MachineDefinition<number, Command, unknown>;

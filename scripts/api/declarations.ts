@@ -13,7 +13,7 @@ export interface Declarations {
   readonly name: string;
   /** The file of each entry, by the name that users import. */
   readonly entries: Readonly<Record<string, string>>;
-  /** The declaration text of each file reachable from the entry points, by path, without comments. */
+  /** The declaration text of each file reachable from the entry points, by path. */
   readonly files: Readonly<Record<string, string>>;
   /** Each command, argument and option: `flotilla inspect --group <id>`. */
   readonly commands: readonly string[];
@@ -108,17 +108,18 @@ const listed = (help: string, title: string): string[] => {
 
 /**
  * Returns the `--help` output of each command, by name.
- * @param columns the terminal width
  * @param compiled a folder with the compiled commands, which start three times as fast as their sources
  */
-export async function commandHelp(columns = 100, compiled?: string): Promise<ReadonlyMap<string, string>> {
-  const start = (script: string): string[] =>
-    compiled === undefined ? [script] : [join(compiled, script.replace('.ts', '.js'))];
+async function commandHelp(compiled: string): Promise<ReadonlyMap<string, string>> {
   const read = async (script: string, name: string): Promise<(readonly [string, string])[]> => {
     const [program = '', ...commands] = name.split(' ');
-    const { stdout } = await run(process.execPath, [...start(script), ...commands, '--help'], {
-      env: { ...process.env, COLUMNS: String(columns) },
-    });
+    const { stdout } = await run(
+      process.execPath,
+      [join(compiled, script.replace('.ts', '.js')), ...commands, '--help'],
+      {
+        env: { ...process.env, COLUMNS: '10000' },
+      },
+    );
     const nested = listed(stdout, 'Commands')
       .map((command) => command.split(' ')[0] ?? '')
       .filter((command) => command !== 'help');
@@ -128,17 +129,25 @@ export async function commandHelp(columns = 100, compiled?: string): Promise<Rea
   return new Map((await Promise.all(Object.entries(programs).map(([name, script]) => read(script, name)))).flat());
 }
 
-/** The declarations of the checked-out code. */
-export async function currentDeclarations({
-  keepsComments,
-}: { readonly keepsComments?: boolean } = {}): Promise<Declarations> {
+/** The API of the checked-out code. */
+export interface CurrentApi {
+  readonly today: Declarations;
+  /** The same with doc comments, for the reference. */
+  readonly documented: Declarations;
+  /** The output of `--help`, by command. */
+  readonly help: ReadonlyMap<string, string>;
+}
+
+const withoutComments = (text: string): string => text.replaceAll(/\/\*\*[\s\S]*?\*\/\s*/g, '');
+
+export async function currentApi(): Promise<CurrentApi> {
   const folder = `dist/api/${process.pid}`;
   const compile = (project: string, outDir: string, ...more: readonly string[]): Promise<unknown> => {
-    const options = ['--removeComments', String(keepsComments !== true), '--outDir', outDir, ...more];
+    const options = ['--removeComments', 'false', '--outDir', outDir, ...more];
     return run(process.execPath, ['node_modules/typescript7/bin/tsc', '-p', project, ...options]);
   };
   const [help] = await Promise.all([
-    compile('tsconfig.build.json', folder).then(() => commandHelp(10_000, folder)),
+    compile('tsconfig.build.json', folder).then(() => commandHelp(folder)),
     compile('signaling-server/tsconfig.build.json', `${folder}/signaling-server`, '--emitDeclarationOnly'),
   ]);
   const entries = Object.fromEntries([
@@ -160,5 +169,10 @@ export async function currentDeclarations({
     const parts = [...listed(text, 'Options'), ...listed(text, 'Arguments')];
     return [name, ...parts.map((part) => `${name} ${part}`)];
   });
-  return { name: 'today', entries, files, commands };
+  const bare = Object.fromEntries(Object.entries(files).map(([path, text]) => [path, withoutComments(text)]));
+  return {
+    today: { name: 'today', entries, files: bare, commands },
+    documented: { name: 'documented', entries, files, commands },
+    help,
+  };
 }

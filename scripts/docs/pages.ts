@@ -5,6 +5,7 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, extname, join, posix } from 'node:path';
 import { pathsBelow } from '../shared/paths-below.ts';
+import { movedPages } from './moved-pages.ts';
 
 /** The address of a Markdown file, of an example, or of any other file or folder; without an extension. */
 function addressOf(path: string): string {
@@ -42,6 +43,7 @@ export function writePages(folder: string): void {
     const [target = '', fragment] = href.split('#');
     if (target === '' || /^\w+:/.test(target)) return `](${href})`;
     const path = posix.join(posix.dirname(from), target).replace(/\/$/, '');
+    if (movedPages.has(path)) throw new Error(`${from} links to ${href}, which is now ${movedPages.get(path)}`);
     if (!existsSync(path)) throw new Error(`${from} links to ${href}, which does not exist`);
     const way = (to: string): string => posix.relative(posix.dirname(addressOf(from)), to).replace(/^(?!\.)/, './');
     if (path.endsWith('.png')) {
@@ -79,7 +81,7 @@ export function writePages(folder: string): void {
 
   write('README.md');
   for (const name of pathsBelow('docs')) {
-    if (name.endsWith('.md')) write(`docs/${name}`);
+    if (name.endsWith('.md') && !movedPages.has(`docs/${name}`)) write(`docs/${name}`);
   }
   for (const name of readdirSync('examples')) write(`examples/${name}`);
 }

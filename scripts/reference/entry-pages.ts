@@ -1,187 +1,216 @@
-/**
- * Generates the API reference: the exports of each entry point of both packages with their doc comments, and each
- * command's `--help` output.
- */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+/** Generates a page for each entry point of both packages, with the declarations and doc comments of its exports. */
+import { readFileSync } from 'node:fs';
 import ts from 'typescript';
-import { commandHelp, currentDeclarations, type Export, exportsOf, placeOf, programOf } from '../api/declarations.ts';
+import { type Declarations, type Export, exportsOf, opaqueTypes, placeOf } from '../api/declarations.ts';
+import { markdownOf, parseComment } from './doc-comment.ts';
+import { describe, listItem, signatureOf } from './signatures.ts';
 
-/** Escapes text for HTML, including double braces, which Vue would interpolate. */
-const escape = (text: string): string =>
-  text.replaceAll(/[&<>{]/g, (letter) => `&#${letter.codePointAt(0)};`).replaceAll(/\s+/g, ' ');
+/** The path of an entry's page. */
+export const pageOf = (entry: string): string => `docs/reference/${entry.replace('/', '-')}.md`;
 
-/** A doc comment is Markdown, in which angle brackets of types must not be parsed as HTML tags. */
-const escapeComment = (text: string): string =>
-  text.replaceAll(/(`[^`]*`)|[<{]/g, (found, code?: string) => code ?? `&#${found.codePointAt(0)};`);
+const chapters = ['Calls and classes', 'Types', 'Types inside these'] as const;
 
-const textOf = (parts: ts.SymbolDisplayPart[] | undefined): string => escapeComment(ts.displayPartsToString(parts));
+/** `Group` has a page of its own, with a heading for each member, so that guides can link to `group.propose`. */
+const groupEntry = 'group';
 
-const capitalize = (word: string): string => word.replace(/^./, (letter) => letter.toUpperCase());
-
-/** The name of an entry's page. */
-const fileOf = (entry: string): string => entry.replace('/', '-');
+/** The unions whose members a table in the manual describes. */
+const tables: Readonly<Record<string, string>> = {
+  RaftErrorCode: 'docs/errors.md#all-error-codes',
+  Cause: 'docs/guides/connection-status.md#causes',
+};
 
 /** An item of the reference that has its own heading. */
 interface Section {
   readonly name: string;
   /** The entry whose page describes it. */
-  readonly page: string;
-  readonly id: string;
-  readonly chapter: 'Calls and classes' | 'Types' | 'Types inside these';
-  /** What to write under the heading: whole declarations, or the head of a type whose members follow. */
-  readonly heads: readonly string[];
+  readonly entry: string;
+  readonly chapter: (typeof chapters)[number];
+  /** The whole declarations, or the constructors of a type whose members follow. */
+  readonly heads: readonly ts.Node[];
   readonly members: readonly ts.Symbol[];
-  /** The library's types that all this names. */
-  readonly types: ReadonlySet<ts.Symbol>;
+  /** The types whose members it has too, each with the names that it omits. */
+  readonly bases: ReadonlyMap<ts.Symbol, readonly string[]>;
 }
+
+const declarationsOf = (symbol: ts.Symbol): readonly ts.Declaration[] => symbol.declarations ?? [];
+
+const isPrivate = (member: ts.Symbol): boolean =>
+  /^(private |protected |#)/.test(declarationsOf(member)[0]?.getText() ?? '');
+
+/** A branded string has a property too, but only as a type. */
+const isObject = (type: ts.Type): boolean =>
+  type.isIntersection() ? type.types.every(isObject) : (type.flags & ts.TypeFlags.Object) !== 0;
 
 class Reference {
   readonly #checker: ts.TypeChecker;
   /** Where the declarations of the library are; those of the browser and of Node are elsewhere. */
   readonly #place: string;
+  readonly #entries: ReadonlyMap<string, ReadonlyMap<string, Export>>;
   readonly #sections = new Map<ts.Symbol, Section>();
+  readonly #addresses = new Map<ts.Symbol, string>();
 
-  constructor(checker: ts.TypeChecker, place: string) {
-    this.#checker = checker;
-    this.#place = place;
-  }
-
-  /**
-   * Returns the text of each page. The first entry point that exports a name documents it, and the others link there.
-   * @param entries the exports of each entry point, by its name
-   */
-  write(entries: ReadonlyMap<string, ReadonlyMap<string, Export>>): Map<string, string> {
-    for (const [page, exported] of entries) {
+  /** The first entry point that exports a name documents it, and the others link there. */
+  constructor(program: ts.Program, declarations: Declarations) {
+    this.#checker = program.getTypeChecker();
+    this.#place = placeOf(declarations);
+    this.#entries = new Map(
+      Object.entries(declarations.entries)
+        // The bundle only repeats other entry points.
+        .toSorted(([a], [b]) => Number(a === 'flotilla/browser') - Number(b === 'flotilla/browser'))
+        .map(([entry, path]) => [entry, exportsOf(program, placeOf(declarations, path))]),
+    );
+    for (const [entry, exported] of this.#entries) {
       for (const [name, { symbol, isValue }] of exported) {
-        if (this.#sections.has(symbol)) continue;
-        this.#add(symbol, name, page, isValue ? 'Calls and classes' : 'Types');
+        this.#add(symbol, name, entry, isValue ? 'Calls and classes' : 'Types');
       }
     }
     // Iterating over a `Map` also visits the items added during the loop.
-    for (const { page, types } of this.#sections.values()) {
-      for (const type of types) if (!this.#sections.has(type)) this.#add(type, type.name, page, 'Types inside these');
+    for (const { entry, heads, members, bases } of this.#sections.values()) {
+      for (const type of [...this.#typesIn([...heads, ...members.flatMap(declarationsOf)]), ...bases.keys()]) {
+        this.#add(type, type.name, entry, 'Types inside these');
+      }
     }
-    const texts = [...entries].map(([page, exported]) => {
-      const own = [...this.#sections].filter(([, section]) => section.page === page);
-      const sorted = own.toSorted(([, a], [, b]) => a.name.localeCompare(b.name));
-      const chapters = (['Calls and classes', 'Types', 'Types inside these'] as const).map((chapter) => {
-        const texts = sorted
-          .filter(([, section]) => section.chapter === chapter)
-          .map((each) => this.#describe(...each));
-        return texts.length === 0 ? '' : `## ${chapter}\n\n${texts.join('\n')}\n`;
-      });
-      const elsewhere = [...exported].flatMap(([name, { symbol }]) => {
-        const section = this.#sections.get(symbol);
-        return section === undefined || section.page === page ? [] : [this.#link(section, name, page)];
-      });
-      const others = elsewhere.length === 0 ? '' : `## Also exported here\n\n${elsewhere.join(', ')}\n`;
-      return [page, `${chapters.join('')}${others}`] as const;
-    });
-    return new Map(texts);
+    for (const entry of this.#entries.keys()) this.#assignAddresses(entry);
   }
 
-  #add(symbol: ts.Symbol, name: string, page: string, chapter: Section['chapter']): void {
-    this.#sections.set(symbol, this.#read(symbol, name, page, chapter));
+  /** Returns the chapters of an entry's page. */
+  chaptersOf(entry: string): string[] {
+    const page = pageOf(entry);
+    const byChapter = Map.groupBy(this.#sectionsOf(entry), ([, { chapter }]) => chapter);
+    const own = [...byChapter].flatMap(([chapter, sections]) => [
+      `## ${chapter}`,
+      ...sections.flatMap((each) => this.#describe(...each)),
+    ]);
+    const elsewhere = [...(this.#entries.get(entry) ?? [])]
+      .filter(([, { symbol }]) => this.#sections.get(symbol)?.entry !== entry)
+      .map(([name, { symbol }]) => `- ${this.#link(symbol, name)}`);
+    const others = elsewhere.length === 0 ? [] : ['## Also exported here', elsewhere.join('\n')];
+    return [...own, ...others].map((text) => markdownOf(text, page));
   }
 
-  #link({ id, page }: Section, text: string, from: string): string {
-    return `<a href="${page === from ? '' : `./${fileOf(page)}.html`}#${id}">${text}</a>`;
+  /** Returns the sections of the page of `Group`. */
+  groupMembers(): string[] {
+    const [, group] = this.#sectionsOf('flotilla').find(([, { name }]) => name === 'Group') ?? [];
+    return (group?.members ?? [])
+      .map((member) => ({ member, name: ts.getNameOfDeclaration(declarationsOf(member)[0])?.getText() ?? '' }))
+      .toSorted((a, b) => a.name.localeCompare(b.name, 'en'))
+      .flatMap(({ member, name }) => [
+        `## group${name.startsWith('[') ? '' : '.'}${name}`,
+        ...declarationsOf(member).flatMap((node) => this.#paragraphs(node)),
+      ])
+      .map((text) => markdownOf(text, pageOf(groupEntry)));
   }
 
-  #isOurs({ declarations }: ts.Symbol): boolean {
-    return declarations?.[0]?.getSourceFile().fileName.startsWith(this.#place) === true;
+  #sectionsOf(entry: string): [ts.Symbol, Section][] {
+    const rank = ({ chapter }: Section): number => chapters.indexOf(chapter);
+    return [...this.#sections]
+      .filter(([, section]) => section.entry === entry)
+      .toSorted(([, a], [, b]) => rank(a) - rank(b) || a.name.localeCompare(b.name, 'en'));
   }
 
-  #read(symbol: ts.Symbol, name: string, page: string, chapter: Section['chapter']): Section {
-    const declarations = symbol.declarations ?? [];
+  /** GitHub and the site derive an anchor from a heading in lower case, and number the repeated ones. */
+  #assignAddresses(entry: string): void {
+    const uses = new Map([[entry.replace('/', ''), 1]]);
+    for (const [symbol, { name }] of this.#sectionsOf(entry)) {
+      const anchor = name.toLowerCase();
+      const earlier = uses.get(anchor) ?? 0;
+      uses.set(anchor, earlier + 1);
+      this.#addresses.set(symbol, `${pageOf(entry)}#${anchor}${earlier === 0 ? '' : `-${earlier}`}`);
+    }
+  }
+
+  #link(symbol: ts.Symbol, text = symbol.name): string {
+    return `[${text}](${this.#addresses.get(symbol)})`;
+  }
+
+  #isOurs(symbol: ts.Symbol): boolean {
+    return declarationsOf(symbol)[0]?.getSourceFile().fileName.startsWith(this.#place) === true;
+  }
+
+  #add(symbol: ts.Symbol, name: string, entry: string, chapter: Section['chapter']): void {
+    if (this.#sections.has(symbol)) return;
     const type = this.#checker.getDeclaredTypeOfSymbol(symbol);
     const isOptional = (member: ts.Symbol): number => member.flags & ts.SymbolFlags.Optional;
-    const members = (type.isUnion() ? [] : this.#checker.getPropertiesOfType(type))
-      .filter((member) => this.#isOurs(member) && !/^(private |#)/.test(member.declarations?.[0]?.getText() ?? ''))
+    const all = (isObject(type) ? type.getProperties() : [])
+      .filter((member) => this.#isOurs(member) && !isPrivate(member) && !opaqueTypes.has(name))
       .toSorted((a, b) => isOptional(a) - isOptional(b)); // required members first
-    const constructors = declarations
+    const constructors = declarationsOf(symbol)
       .flatMap((each) => (chapter === 'Calls and classes' && ts.isClassDeclaration(each) ? [...each.members] : []))
-      .filter(ts.isConstructorDeclaration);
-    const shown = members.length > 0 ? constructors : declarations;
+      .filter(ts.isConstructorDeclaration)
+      .filter((each) => !each.getText().startsWith('private '));
+    const heads = all.length > 0 || opaqueTypes.has(name) ? constructors : declarationsOf(symbol);
+    this.#sections.set(symbol, { name, entry, chapter, heads, ...this.#separateInherited(symbol, all) });
+  }
+
+  /** Many calls share their options. A type that has most members of another one links there. */
+  #separateInherited(symbol: ts.Symbol, all: readonly ts.Symbol[]): Pick<Section, 'members' | 'bases'> {
+    const ownerOf = (member: ts.Symbol): ts.Symbol => {
+      const parent = declarationsOf(member)[0]?.parent;
+      if (parent === undefined || !(ts.isInterfaceDeclaration(parent) || ts.isClassDeclaration(parent))) return symbol;
+      return this.#checker.getSymbolAtLocation(parent.name ?? parent) ?? symbol;
+    };
+    const bases = new Map<ts.Symbol, readonly string[]>();
+    const names = new Set(all.map(({ name }) => name));
+    for (const [owner, inherited] of Map.groupBy(all, ownerOf)) {
+      const offered = this.#checker.getDeclaredTypeOfSymbol(owner).getProperties();
+      const omitted = offered.filter((member) => !names.has(member.name) && !isPrivate(member)).map(({ name }) => name);
+      if (owner !== symbol && symbol.name !== 'Group' && inherited.length > omitted.length + 2)
+        bases.set(owner, omitted);
+    }
+    return { members: all.filter((member) => !bases.has(ownerOf(member))), bases };
+  }
+
+  /** Returns the library's types that the declarations name. */
+  #typesIn(nodes: readonly ts.Node[]): Set<ts.Symbol> {
     const types = new Set<ts.Symbol>();
     const walk = (node: ts.Node): void => {
-      const named = ts.isIdentifier(node) ? this.#checker.getSymbolAtLocation(node) : undefined;
+      const isUse = ts.isIdentifier(node) && ts.getNameOfDeclaration(node.parent as ts.Declaration) !== node;
+      const named = isUse ? this.#checker.getSymbolAtLocation(node) : undefined;
       const found = named && (named.flags & ts.SymbolFlags.Alias) !== 0 ? this.#checker.getAliasedSymbol(named) : named;
       const isType = found && (found.flags & (ts.SymbolFlags.Type & ~ts.SymbolFlags.TypeParameter)) !== 0;
-      if (isType && found !== symbol && this.#isOurs(found)) types.add(found);
+      if (isType && this.#isOurs(found)) types.add(found);
       ts.forEachChild(node, walk);
     };
-    for (const node of [...shown, ...members.flatMap((member) => member.declarations ?? [])]) walk(node);
-    const heads = shown.map((node) =>
-      (ts.isVariableDeclaration(node) ? node.parent.parent : node)
-        .getText()
-        .replace(/^(export |declare |function )*/, '')
-        .replace(/^constructor/, `new ${name}`),
-    );
-    const others = [...this.#sections.values()].filter((each) => each.page === page && each.name === name).length;
-    return { name, page, id: others === 0 ? name : `${name}-${others + 1}`, chapter, heads, members, types };
+    nodes.forEach(walk);
+    return types;
   }
 
-  /** Renders code with type names as links. */
-  #code(text: string, { types, page }: Section): string {
-    const linked = escape(text.replace(/;$/, '').replaceAll(/,(?=\s*})/g, '')).replaceAll(/\b[A-Z]\w+/g, (name) => {
-      const type = [...types].find((each) => each.name === name);
-      const section = type && this.#sections.get(type);
-      return section === undefined ? name : this.#link(section, name, page);
-    });
-    return `<code>${linked}</code>`;
+  /** Returns a declaration with links to its types, and then its comment. */
+  #paragraphs(node: ts.Node, isOptional?: boolean): string[] {
+    const links = [...this.#typesIn([node])].map((type) => this.#link(type));
+    return [signatureOf(node, isOptional) + (links.length === 0 ? '' : ` (${links.join(', ')})`), ...describe(node)];
   }
 
-  #comment(symbol: ts.Symbol): string {
-    const tags = symbol.getJsDocTags(this.#checker).map(({ name, text }) => {
-      const [first = '', ...rest] = textOf(text).split(' ');
-      return name === 'param' ? `\`${first}\`: ${rest.join(' ')}` : `**${capitalize(name)}** ${textOf(text)}`;
+  #describe(symbol: ts.Symbol, { name, entry, heads, members, bases }: Section): string[] {
+    const declarations = declarationsOf(symbol);
+    const about = declarations.filter((node) => !heads.includes(node)).flatMap((node) => describe(node, false));
+    const table = entry === 'flotilla' ? tables[name] : undefined;
+    if (table !== undefined) {
+      return [`### ${name}`, ...declarations.flatMap((node) => describe(node, false)), `See [its table](${table}).`];
+    }
+    if (name === 'Group') return [`### ${name}`, ...about, `See [its members](${pageOf(groupEntry)}).`];
+    const inherited = [...bases].map(([base, omitted]) => {
+      const exceptions = omitted.map((each) => `\`${each}\``).join(', ');
+      return `It has the members of ${this.#link(base)}${exceptions === '' ? '' : `, except ${exceptions}`}.`;
     });
-    return [textOf(symbol.getDocumentationComment(this.#checker)), ...tags].join('\n\n').trim();
-  }
-
-  #describe(symbol: ts.Symbol, section: Section): string {
-    const members = section.members.map((member) => {
-      const mark = (member.flags & ts.SymbolFlags.Optional) !== 0 ? '?' : '';
-      const codes = (member.declarations ?? []).map((each) =>
-        this.#code(
-          each
-            .getText()
-            .replace(/^readonly /, '')
-            .replace(/^(\w+)\??:/, `$1${mark}:`),
-          section,
-        ),
-      );
-      return `<dt>${codes.join('<br>')}</dt>\n<dd>\n\n${this.#comment(member)}\n\n</dd>`;
+    const items = members.map((member) => {
+      const isOptional = (member.flags & ts.SymbolFlags.Optional) !== 0;
+      return listItem(declarationsOf(member).flatMap((node) => this.#paragraphs(node, isOptional)));
     });
-    return [
-      `### ${section.name} {#${section.id}}`,
-      ...section.heads.map((head) => `<p class="declaration">${this.#code(head, section)}</p>`),
-      this.#comment(symbol),
-      members.length === 0 ? '' : `<dl>\n${members.join('\n')}\n</dl>`,
-      '',
-    ].join('\n\n');
+    // Overloads repeat their comments.
+    const signatures = new Set(heads.flatMap((node) => this.#paragraphs(node)));
+    return [`### ${name}`, ...about, ...signatures, ...inherited, ...items];
   }
 }
 
-/** Writes the pages into the `reference` subfolder of the given folder. */
-export async function writeReference(folder: string): Promise<void> {
-  const [declarations, commands] = await Promise.all([currentDeclarations({ keepsComments: true }), commandHelp()]);
-  const program = programOf([declarations]);
-  const reference = new Reference(program.getTypeChecker(), placeOf(declarations));
-  const entries = Object.entries(declarations.entries).map(
-    ([entry, path]) => [entry, exportsOf(program, placeOf(declarations, path))] as const,
-  );
-  mkdirSync(`${folder}/reference`, { recursive: true });
-  for (const [entry, text] of reference.write(new Map(entries))) {
-    const source = readFileSync((declarations.entries[entry] ?? '').replace('.d.ts', '.ts'), 'utf8');
-    const about =
-      /^\/\*\*([\s\S]*?)\*\//
-        .exec(source)?.[1]
-        ?.replaceAll(/^ \* ?/gm, '')
-        .trim() ?? '';
-    writeFileSync(`${folder}/reference/${fileOf(entry)}.md`, `# ${entry}\n\n${about}\n\n${text}`);
+/** Returns the paragraphs of each page, by path. */
+export function entryPages(program: ts.Program, declarations: Declarations): Map<string, readonly string[]> {
+  const reference = new Reference(program, declarations);
+  const pages = new Map<string, readonly string[]>();
+  for (const [entry, path] of Object.entries(declarations.entries)) {
+    const [header = '/** */'] = /^\/\*\*[\s\S]*?\*\//.exec(readFileSync(path.replace('.d.ts', '.ts'), 'utf8')) ?? [];
+    const about = markdownOf(parseComment(header).text, pageOf(entry));
+    pages.set(pageOf(entry), [`# ${entry}`, about, ...reference.chaptersOf(entry)]);
   }
-  const texts = [...commands].map(([name, help]) => `## ${name}\n\n\`\`\`text\n${help}\`\`\`\n`);
-  writeFileSync(`${folder}/reference/commands.md`, `# Commands\n\n${texts.join('\n')}`);
+  return pages.set(pageOf(groupEntry), ['# The members of a group', ...reference.groupMembers()]);
 }

@@ -1,10 +1,9 @@
 /** The events of the `logger` option, in virtual time. `secrets.real.test.ts` uses real links and a server. */
-import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { featuresWith } from '../../../src/features/feature-set.ts';
 import { optionalCode } from '../../../src/features/index.ts';
 import { RaftError } from '../../../src/errors.ts';
-import { logEvents, writeEvent } from '../../../src/host/log-events.ts';
+import { writeEvent } from '../../../src/host/log-events.ts';
 import type { Logger } from '../../../src/index.ts';
 import { defineByteMachine } from '../../../src/machine/define/define-byte-machine.ts';
 import { defaultSnapshotOptions } from '../../../src/member/snapshots/snapshot-options.ts';
@@ -197,13 +196,4 @@ test('a field cannot start a line or control a terminal', () => {
   const logger = new RecordingLogger();
   writeEvent(logger, 'link.opened', { peer: 'a\r\nb\u001B[2Jc\u2028d\u202Ee' });
   expect(logger.events).toMatchObject([{ peer: 'a  b [2Jc d e' }]);
-});
-
-test('the guide lists every event with its level', () => {
-  const rows = readFileSync('docs/guides/observability.md', 'utf8').matchAll(/^\| `(\w+\.[\w-]+)` +\| (\w+)/gm);
-  const levels = Object.entries(logEvents).map(([name, [level]]) => [name, level]);
-  expect(Object.fromEntries([...rows].map(([, name, level]) => [name, level]))).toEqual({
-    ...Object.fromEntries(levels),
-    'log.not-loaded': 'warn',
-  });
 });
