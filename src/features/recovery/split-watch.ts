@@ -127,6 +127,13 @@ export class SplitWatch implements GroupFeature {
     this.#replace(this.#rivals.filter(({ generation }) => relationOf(side, generation) !== 'same'));
   }
 
+  /** Forgets a rival that has moved to a side which we reject. Nobody may be left on the side where it was noted. */
+  forgetIfMoved({ host, generation }: Pick<Rival, 'host' | 'generation'>): void {
+    const known = this.#rivals.find((rival) => rival.host === host);
+    if (known !== undefined && relationOf(known.generation, generation) !== 'same')
+      this.#replace(this.#rivals.filter((rival) => rival !== known));
+  }
+
   /** See `Group.dismissSplit`. */
   dismiss(): void {
     if (this.split !== surviving) return;

@@ -74,6 +74,25 @@ describe('M25 a former owner who has recovered', () => {
     await expectLines(club, 60_000, [ben, refused]);
   });
 
+  test('is no longer sent back to a side that the others have left for one that he rejects', async () => {
+    const { club, ann, ben, cy } = await split();
+    await club.outcome(ben.group.users.remove(ann.user));
+    await cy.open();
+    await expectLines(club, 3000, [ben, refused]);
+    await club.leave(ben, cy);
+    const record = (await ann.database.group(ann.group.id)) ?? expect.fail();
+    await club.outcome(forceNewGeneration(ann.database, record, randomBytes));
+    await ann.open();
+    await ann.say('recovered');
+    await cy.open();
+    await cy.sees('recovered');
+    await ben.open();
+    await club.pass(15_000);
+    expect([ben.group.split, ben.group.yieldState]).toEqual([null, 'possible']);
+    await club.outcome(ben.group.yieldSide());
+    await ben.sees('recovered');
+  });
+
   test('sends his outbox once the others return, and can continue his own side until then', async () => {
     const { club, ann, ben } = await split();
     await ann.open();
