@@ -143,6 +143,14 @@ test('when an invite is revoked while three users are joining, all members agree
     await expect.poll(look).not.toBeNull();
     return (await look()) ?? '';
   };
+  /** Returns null if admission was denied, which a slow page learns before its opening call has resolved. */
+  const join = async (name: string, invite: string): Promise<JSHandle<Page> | null> => {
+    const guest = await enter(name, invite).catch((error: unknown) => {
+      expect(String(error)).toContain('this invite was revoked');
+      return null;
+    });
+    return guest !== null && (await answerTo(guest)) !== 'INVITE_ENDED' ? guest : null;
+  };
   const usersIn = (member: JSHandle<Page>): Promise<readonly string[]> =>
     member.evaluate(({ users }) => users.list.map(({ id }) => id).sort());
 
@@ -159,18 +167,17 @@ test('when an invite is revoked while three users are joining, all members agree
     const leaked = group.invites.list.find(({ label }) => label === 'leaked');
     if (leaked !== undefined) await group.invites.revoke(leaked.id, { timeoutMs: Infinity });
   });
-  const guests = await Promise.all(['ann', 'ben', 'cleo'].map((name) => enter(name, link)));
+  const guests = await Promise.all(['ann', 'ben', 'cleo'].map((name) => join(name, link)));
   await revoked;
-  const answers = await Promise.all(guests.map(answerTo));
-  const here = guests.filter((_, i) => answers[i] !== 'INVITE_ENDED');
-  const users = [await answerTo(owner), ...answers.filter((answer) => answer !== 'INVITE_ENDED')].sort();
+  const here = guests.filter((guest) => guest !== null);
+  const users = (await Promise.all([owner, ...here].map(answerTo))).sort();
   expect(here.length).toBeGreaterThan(0);
   for (const member of [owner, ...here]) await expect.poll(() => usersIn(member)).toEqual(users);
   for (const [i, member] of here.entries()) {
     expect(await member.evaluate((group) => group.propose('in', { timeoutMs: Infinity }))).toBe(i);
   }
 
-  expect(await answerTo(await enter('late', link))).toBe('INVITE_ENDED');
+  expect(await join('late', link)).toBeNull();
   expect(await usersIn(owner)).toEqual(users);
 });
 
