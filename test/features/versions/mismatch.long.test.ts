@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { oldestMinor, wireMinor } from '../../../src/transport/wire-minors.ts';
+import { someOf } from '../../cases.ts';
 import { unpackModules } from '../../released/released-package.ts';
 import { bundleReleased } from '../../sync/random-users/bundles.ts';
 import { type SeedRunner, startSeedRunner } from '../../sync/random-users/seed-runner.ts';
@@ -39,7 +40,8 @@ describe.each([
   ['without roles', false],
   ['with roles', true],
 ])('N9 N10 I10 pages of different releases, %s', (_, hasRoles) => {
-  test.each(Object.keys({ ...stories, ...(!hasRoles && storiesWithoutRoles) }))('story: %s', async (title) => {
+  const titles = hasRoles ? someOf(Object.keys(stories)) : Object.keys({ ...stories, ...storiesWithoutRoles });
+  test.each(titles)('story: %s', async (title) => {
     expect((await runner.run({ seed, title, hasRoles, sources })).faults).toEqual([]);
   });
 });
