@@ -29,10 +29,12 @@ export interface UsersView {
   /** The current user; null until the group has admitted this browser, and without access control. */
   readonly me: Me | null;
   readonly users: readonly UserEntry[];
+  /** `users` without the group's server. See `Users.people`. */
+  readonly people: readonly UserEntry[];
   readonly invites: readonly InviteEntry[];
 }
 
-export const noUsers: UsersView = { me: null, users: [], invites: [] };
+export const noUsers: UsersView = { me: null, users: [], people: [], invites: [] };
 
 /** Reports this tab's own changes synchronously, as controlled inputs need. */
 const eager = <Value>(store: ReadableStore<Value>): Store<Value> =>
@@ -68,9 +70,9 @@ export function usersStore(group: AnyGroup): Store<UsersView> {
   const getSnapshot = (): UsersView => {
     const { me } = group;
     if (me === null) return noUsers;
-    const users = group.users.list;
+    const { list: users, people } = group.users;
     const invites = group.invites.list;
-    if (me !== view.me || users !== view.users || invites !== view.invites) view = { me, users, invites };
+    if (me !== view.me || users !== view.users || invites !== view.invites) view = { me, users, people, invites };
     return view;
   };
   return { getSnapshot, subscribe: (changed) => group.on('status', changed) };

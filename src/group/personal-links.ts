@@ -135,8 +135,25 @@ export interface LinkSteps {
   endBefore(link: HostId, call: () => CallOptions): Promise<readonly EndedInvite[]>;
 }
 
+/** A call of `Users` that the sync status follows. @internal */
+export type MemberOperation =
+  | { readonly kind: 'remove'; readonly user: PersonId }
+  | { readonly kind: 'role'; readonly user: PersonId; readonly role: Role }
+  | { readonly kind: 'remove-device'; readonly device: HostId };
+
+/** @internal */
+export interface MemberCalls {
+  /** Set by the group's tracker. Called within each such call of the application whose arguments are valid. */
+  onCall: ((operation: MemberOperation, call: Promise<unknown>) => void) | null;
+  /** Returns whether the operation has nothing left to change, as far as this tab knows. */
+  isInEffect(operation: MemberOperation): boolean;
+  /** Returns whether this tab is sending the operation, which it may have from an outbox. */
+  isProposed(operation: MemberOperation): boolean;
+}
+
 /** @internal */
 export interface People {
+  readonly calls: MemberCalls;
   readonly links: PersonalLinks & LinkSteps;
   readonly restrictions: RestrictionFacts;
   /** Whether this tab has opened the personal link of this device. */

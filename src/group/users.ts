@@ -99,10 +99,15 @@ export type UserId = PersonId | (string & NonNullable<unknown>);
  * Manages the users of an access-controlled group. Each change is applied at most once, and its promise resolves when
  * it has taken effect in this tab. Methods reject with a RaftError: NOT_ALLOWED, whose message gives the reason, or any
  * error of `propose`. The last owner cannot be removed or demoted.
+ *
+ * The sync status shows a call of `setRole`, `remove` or `removeDevice` while it waits, and keeps its failure, also
+ * across a reload. With `timeoutMs: Infinity`, a call waits for as long as the group is open.
  */
 export interface Users {
   /** All users of the group, online or offline. The array is referentially stable until it changes. */
   get list(): readonly UserEntry[];
+  /** The entries of `list` to show as members: all but the group's server or backend, whatever role that has. */
+  get people(): readonly UserEntry[];
   /**
    * Changes a user's role. Only owners may call it. A demotion revokes the invites that grant more than the new role,
    * because the user may know them.

@@ -6,7 +6,10 @@
 
 /** In the order of deletion. `member` comes late, because a repeated deletion finds the others through its record. */
 export const places = [
-  /** Drafts, answers to reminders, the items of the 0.8.0 starter, and kept changes that are only in memory. */
+  /**
+   * Drafts, answers to reminders, unconfirmed changes of members, the items of the 0.8.0 starter, and kept changes that
+   * are only in memory.
+   */
   'drafts',
   /** The logs that recoveries and replaced states have left, each of which is a group with all these places. */
   'copies',

@@ -1,4 +1,5 @@
 /** Creates what the parts of a tracker, or of a failure's view, have in common. */
+import { refusedRoleOf } from '../errors.ts';
 import { callListener } from '../observable.ts';
 import type { PageContext, SomeGroup, SomeOptions, SyncContext } from './context.ts';
 import type { SyncEnvironment } from './environment.ts';
@@ -20,7 +21,12 @@ function guardedTexts(options: SomeOptions, guarded: PageContext['guarded']): Al
     const text: TextFunction = (...values) => guarded(() => (own as TextFunction)(...values)) ?? fallback(...values);
     Object.assign(texts, { [key]: text });
   }
-  return texts;
+  if (options.texts?.roleForbids === undefined) return texts;
+  const error = (given: unknown): string => {
+    const role = refusedRoleOf(given);
+    return role === null ? texts.error(given) : texts.roleForbids(role);
+  };
+  return { ...texts, error };
 }
 
 function wordingOf(question: string | SyncQuestion): Pick<NoticeAction, 'label' | 'confirm'> {

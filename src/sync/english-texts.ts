@@ -1,7 +1,7 @@
 /** The English wording of the sync status. */
 import type { RestrictionKind } from '../group/users.ts';
-import { RaftError } from '../errors.ts';
-import type { AllTexts, SyncQuestion, SyncTexts, UnsavedCounts } from './texts.ts';
+import { RaftError, roleRefusalSentence } from '../errors.ts';
+import type { AllTexts, MemberChange, SyncQuestion, SyncTexts, UnsavedCounts } from './texts.ts';
 
 const changes = (count: number): string => `${count} unsaved ${count === 1 ? 'change' : 'changes'}`;
 
@@ -52,6 +52,14 @@ function invitees(role: string): string {
 }
 
 const memberCalled = (name: string): string => name || 'another member';
+
+/** Names a change of members, as the subject of a sentence. */
+function memberChangeCalled(noun: string, { kind, name, isOwn }: MemberChange): string {
+  const member = name || 'a member';
+  if (kind === 'remove') return isOwn ? `Leaving this ${noun}` : `Removing ${member}`;
+  if (kind === 'role') return isOwn ? 'Changing your role' : `Changing the role of ${member}`;
+  return isOwn ? 'Removing your device' : `Removing a device of ${member}`;
+}
 
 /** A user who has opened an invite in a second browser usually gives her name again. */
 const areAlike = (name: string, ownName: string): boolean =>
@@ -398,6 +406,13 @@ function englishTexts(noun: string): AllTexts {
     ],
     takeOverUnconfirmed:
       "The 30 days could not be confirmed. Check this device's date, and try again while another member who can make changes is online.",
+    memberChangeWaits: (change) =>
+      `${memberChangeCalled(noun, change)} is waiting to be saved. Keep this ${noun} open until it is.`,
+    memberChangeFailed: (change, reason) =>
+      `${memberChangeCalled(noun, change)} was not saved. ${reason ?? `The ${noun} was closed, or could not save in time.`}`,
+    retryMemberChange: 'Try again',
+    roleForbids: roleRefusalSentence,
+    copyNote: '',
     copyWithoutOwner: [
       `Copy to a new ${noun}`,
       `If an owner can open this ${noun} once more, wait for that: nothing is lost then.`,
@@ -408,9 +423,17 @@ function englishTexts(noun: string): AllTexts {
   };
 }
 
+const copyQuestions = ['copy', 'copyEarlier', 'copyReplay', 'copyWithoutCreator', 'copyWithoutOwner'] as const;
+
 /** Returns the English texts with the application's replacements. */
 export function textsOf(options: { readonly noun?: string; readonly texts?: Partial<SyncTexts> }): AllTexts {
   const { noun = 'document', texts } = options;
   const english = englishTexts(noun);
-  return { ...english, ...texts, labels: { ...english.labels, ...texts?.labels } };
+  const merged = { ...english, ...texts, labels: { ...english.labels, ...texts?.labels } };
+  if (!merged.copyNote) return merged;
+  for (const key of copyQuestions) {
+    const [button, ...rest] = merged[key];
+    merged[key] = [button, ...rest.slice(0, -1), merged.copyNote, rest.at(-1) ?? button];
+  }
+  return merged;
 }

@@ -52,6 +52,7 @@ export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHo
     memory: environment.memory.of(database.host, group.id, account),
     user: account,
     hasBrowserUsers: local.machine.hasPeople !== undefined && account === undefined && origin === undefined,
+    groupName: () => local.name,
     browserUser: () => replica().member.policy.signing.user?.(),
     // After a failed write, the next page's tracker gets the early failures from memory, and writes again.
     markTracked: () => markTracked(local).catch(() => undefined),

@@ -180,6 +180,7 @@ class Tracker implements StatusSource {
     // `concat` copies a long list as a block, which `flatMap` does not.
     const notices = [line, ...successorNotices(this.#context), ...outdatedPeerNotices(this.#context)].concat(
       ...parts.map((part) => part.notices()),
+      this.#people?.members.notices() ?? [],
       this.#people?.notices() ?? [],
     );
     return { state, notices, labels: this.#context.texts.labels };
@@ -226,7 +227,7 @@ class Tracker implements StatusSource {
     const text = texts.status(
       [...problems, ...notInForce, ...remarksOf(this.#context)],
       unsaved,
-      this.#changes.counts().refused,
+      this.#changes.counts().refused + (this.#people?.members.counts().failed ?? 0),
     );
     if (problems.length > 0) return { state: 'problem', text };
     if (notInForce.length > 0 || Object.values(unsaved).some((count) => count > 0)) return { state: 'unsaved', text };
@@ -241,12 +242,14 @@ class Tracker implements StatusSource {
     const fields = this.#drafts.count() + this.forms.count() + environment.fields.count();
     const { strandedCommands } = group.versions;
     const names = peopleOf(group)?.unsavedName() ? 1 : 0;
+    const members = this.#people?.members.counts() ?? { waiting: 0, failed: 0 };
     return {
-      pending: group.pending.length + settling + Math.max(names, group.control.proposing.unlistedInOutbox),
+      pending:
+        group.pending.length + settling + Math.max(names + members.waiting, group.control.proposing.unlistedInOutbox),
       elsewhere: Math.max(0, group.pendingInOtherTabs.getSnapshot() - strandedCommands),
       waiting: waiting + strandedCommands,
       // An immediate refusal leaves the text in its field, where it is counted already.
-      refused: fields > 0 ? refused : refused + reported,
+      refused: members.failed + (fields > 0 ? refused : refused + reported),
       lost: this.#lost.count(),
       fields,
     };

@@ -12,6 +12,7 @@ import type { SyncNotice, SyncStatus } from '../types.ts';
 import { InviteNotices } from './invite-notices.ts';
 import { LinkSaving } from './link-saving.ts';
 import { LinkStanding } from './link-standing.ts';
+import { MemberChanges } from './member-changes.ts';
 import { OtherBrowsers } from './other-browsers.ts';
 import { Reminders } from './reminders.ts';
 import type { Restrictions } from './restrictions.ts';
@@ -22,6 +23,7 @@ const reviewMs = 60 * 60 * 1000;
 export class PeopleNotices implements Part {
   /** The store of `personalLinkStatus`. While it has a subscriber, the sync status leaves the links to it. */
   readonly panel: StatusStore;
+  readonly members: MemberChanges;
   readonly #context: SyncContext;
   readonly #people: People;
   readonly #reminders: Reminders;
@@ -42,6 +44,7 @@ export class PeopleNotices implements Part {
     this.#people = people;
     this.#restrictions = restrictions;
     this.#invites = new InviteNotices(context, reminders);
+    this.members = new MemberChanges(context, people.calls, this.#invites);
     this.#reminders = reminders;
     this.#links = new LinkStanding(context, people, reminders);
     this.#saving = new LinkSaving(context, people, reminders, this.#links, this.#invites);
@@ -59,6 +62,7 @@ export class PeopleNotices implements Part {
   reconcile(): void {
     this.#links.reconcile();
     this.#browsers.reconcile();
+    this.members.reconcile();
     this.#awaitContribution();
   }
 

@@ -12,6 +12,18 @@ function addressOf(context: SyncContext, link: string): string {
   return context.guarded(() => outlets.addressOf(link, options.linkAddress?.(group.id))) ?? outlets.addressOf(link);
 }
 
+/** The characters of a group's name that fit into a file's name of 255 bytes, beside `linkFileName`. */
+const maxFileNameLength = 40;
+
+/** Names the group, because a user has one link for each. Another user may have chosen that name. */
+function fileOf({ host, texts }: SyncContext, address: string): [name: string, content: string] {
+  const title = (host.groupName() ?? '').replaceAll(/[\s\p{Cc}\p{Bidi_Control}]+/gu, ' ').trim();
+  const words = title.split(/[ "*/:<>?\\|]+/).join(' ');
+  const suffix = Array.from(words).slice(0, maxFileNameLength).join('').trim();
+  const name = [texts.linkFileName, suffix].filter(Boolean).join(' - ');
+  return [`${name}.txt`, `${[title, texts.linkFile, address].filter(Boolean).join('\n\n')}\n`];
+}
+
 export class ShownLink {
   readonly #context: SyncContext;
   readonly #address: string;
@@ -30,14 +42,13 @@ export class ShownLink {
   }
 
   #actions(): NoticeAction[] {
-    const { environment, texts } = this.#context;
-    const { outlets } = environment;
+    const { outlets } = this.#context.environment;
     if (outlets === undefined) return [];
     const address = this.#address;
     const actions = [this.#action('copy', () => outlets.copy(address))];
     if (outlets.share !== undefined) actions.push(this.#action('share', () => outlets.share?.(address)));
     if (this.#kind === 'invite') return actions;
-    const download = (): void => outlets.download(`${texts.linkFileName}.txt`, `${texts.linkFile}\n\n${address}\n`);
+    const download = (): void => outlets.download(...fileOf(this.#context, address));
     return [...actions, this.#action('download', download)];
   }
 

@@ -11,6 +11,7 @@ import { newPersonalKey } from '../../../identity/personal-key.ts';
 import type { HostId } from '../../../ids.ts';
 import { SerialQueue } from '../../../queue.ts';
 import { newInviteKey } from '../keys/invite-key.ts';
+import { quietly } from '../member-calls.ts';
 import { tableOf } from '../member/access-policy.ts';
 import type { ReplicaView } from '../replica-view.ts';
 import type { AccessTable } from '../table/access-table.ts';
@@ -158,7 +159,7 @@ export class GroupPersonalLinks extends Opaque implements PersonalLinks, LinkSte
 
   async #remove(device: HostId, call: CallOptions): Promise<readonly EndedInvite[]> {
     try {
-      return await this.#context.group.users.removeDevice(device, call);
+      return await this.#context.group.users.removeDevice(device, quietly(call));
     } catch (error) {
       // A concurrent call has removed it.
       if (this.#table().device(device) === null) return [];
