@@ -10,6 +10,9 @@ export function View({ isBlocked }: { isBlocked: boolean }) {
   const group = useGroup();
   // The optimistic state includes this tab's unsaved changes.
   const state = useReplicated((state) => state, { optimistic: true });
+  // Until a guest is in the saved state, somebody else may get the seats.
+  const saved = useReplicated((state) => state.guests);
+  const isSaved = (id: string) => saved.some((guest) => guest.id === id);
   const nameField = useRef<HTMLInputElement>(null);
   const [error, setError] = useState<RaftError>();
   const isInvalid = (field: string) => error?.issues?.some(({ path }) => path[0] === field);
@@ -78,6 +81,7 @@ export function View({ isBlocked }: { isBlocked: boolean }) {
             {state.guests.map(({ id, name, seats }) => (
               <li key={id}>
                 <b>{name}</b>
+                {!isSaved(id) && <small className="unsaved">Not saved yet</small>}
                 <small>{seats === 1 ? '1 seat' : `${seats} seats`}</small>
                 <button aria-label={`Remove ${name}`} onClick={() => sync.submit({ op: 'remove', id, name })}>
                   Remove

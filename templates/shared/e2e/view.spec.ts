@@ -34,6 +34,7 @@ test('two users want the same seats: one gets them, and the other edits the form
   await signUp(ann.page, 'Ann', maxSeats - 1);
   await signUp(ben.page, 'Ben', maxSeats - 1);
   await expect(ben.page.getByText('1 unsaved change')).toBeVisible();
+  await expect(ben.page.getByRole('listitem')).toContainText('Not saved yet');
 
   await partition.undo();
   await expect.poll(async () => (await ben.state()).guests).toHaveLength(1);
@@ -49,4 +50,5 @@ test('two users want the same seats: one gets them, and the other edits the form
   await expect(winner.page.getByRole('listitem').last()).toContainText(loser === ann ? 'Ann' : 'Ben');
   await expect(loser.page.getByLabel('Your name')).toHaveValue('');
   await expect(loser.page.getByText('All changes are saved')).toBeVisible();
+  await expect(loser.page.getByText('Not saved yet')).toBeHidden();
 });

@@ -9,6 +9,9 @@
 
   // The optimistic state includes this tab's unsaved changes.
   const shared = useReplicated(() => group, { optimistic: true });
+  // Until a guest is in the saved state, somebody else may get the seats.
+  const saved = useReplicated(() => group);
+  const isSaved = (id: string) => saved.current.guests.some((guest) => guest.id === id);
   let nameField: HTMLInputElement;
   let error = $state.raw<RaftError>();
   const isInvalid = (field: string) => error?.issues?.some(({ path }) => path[0] === field);
@@ -66,6 +69,7 @@
       {#each shared.current.guests as { id, name, seats } (id)}
         <li>
           <b>{name}</b>
+          {#if !isSaved(id)}<small class="unsaved">Not saved yet</small>{/if}
           <small>{seats === 1 ? '1 seat' : `${seats} seats`}</small>
           <button aria-label="Remove {name}" onclick={() => trackSync(group).submit({ op: 'remove', id, name })}>
             Remove

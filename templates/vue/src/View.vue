@@ -11,6 +11,9 @@ document.title = 'Friday dinner';
 
 // The optimistic state includes this tab's unsaved changes.
 const state = useReplicated(() => group, { optimistic: true });
+// Until a guest is in the saved state, somebody else may get the seats.
+const saved = useReplicated(() => group);
+const isSaved = (id: string) => saved.value.guests.some((guest) => guest.id === id);
 const nameField = ref<HTMLInputElement>();
 const error = shallowRef<RaftError>();
 const isInvalid = (field: string) => error.value?.issues?.some(({ path }) => path[0] === field);
@@ -63,6 +66,7 @@ function signUp() {
     <ul>
       <li v-for="{ id, name, seats } in state.guests" :key="id">
         <b>{{ name }}</b>
+        <small v-if="!isSaved(id)" class="unsaved">Not saved yet</small>
         <small>{{ seats === 1 ? '1 seat' : `${seats} seats` }}</small>
         <button :aria-label="`Remove ${name}`" @click="trackSync(group).submit({ op: 'remove', id, name })">
           Remove
