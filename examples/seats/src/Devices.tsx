@@ -39,13 +39,14 @@ function DeviceList() {
     return [device === me?.device ? 'This browser' : 'Another browser', `ID ${device.slice(0, 6)}`];
   }
 
-  async function remove(device: HostId) {
+  function remove(device: HostId) {
     const question = links.some((link) => link.device === device)
       ? 'End your personal link? The link that you have saved will stop working. Browsers that have used it keep their access.'
       : 'Remove this browser? It will lose access to the event.';
     const shareLinks = "The event's share links end too, and an owner must send new ones.";
     if (!confirm(`${question} ${shareLinks} None of this is in force while only this browser knows of it.`)) return;
-    await group.users.removeDevice(device);
+    // The sync status shows that the removal waits, and any failure.
+    group.users.removeDevice(device, { timeoutMs: Infinity }).catch(console.warn);
     setInvite('');
   }
 
@@ -60,11 +61,7 @@ function DeviceList() {
               <span>
                 <b>{name}</b> <small>{detail}</small>
               </span>
-              {device !== me?.device && (
-                <button disabled={isBusy} onClick={() => run(() => remove(device))}>
-                  Remove
-                </button>
-              )}
+              {device !== me?.device && <button onClick={() => remove(device)}>Remove</button>}
             </li>
           );
         })}

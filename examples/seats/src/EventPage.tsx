@@ -3,7 +3,7 @@ import { openInApp, RaftError } from 'flotilla';
 import { useOpenGroup, useSyncStatus } from 'flotilla/react';
 import { useCallback, useEffect, useState } from 'react';
 import { NavLink, Outlet, useLocation, useNavigate, useParams } from 'react-router';
-import { createEvent, GroupProvider, options, pathOf, syncOptions, useGroup, useReplicated } from './group.ts';
+import { copyEvent, GroupProvider, options, pathOf, syncOptions, useGroup, useReplicated } from './group.ts';
 import { NameForm, useMyName } from './NameForm.tsx';
 import { PasteLink } from './PasteLink.tsx';
 import { useSignOuts } from './sign-outs.ts';
@@ -34,7 +34,7 @@ function OpenEvent() {
   const opened = useOpenGroup(openInApp, { ...options, id }, id);
   const { state, show } = useSyncStatus(opened, {
     ...syncOptions,
-    copy: async (event) => navigate(await createEvent(event)),
+    copy: async (event) => navigate(await copyEvent(event)),
     // The notice of a half-filled form that the user has left quotes `text`. Its button "Edit" calls `open`.
     describeForm({ name, values }) {
       if (name !== 'name' || typeof values.name !== 'string') return undefined;
@@ -72,7 +72,7 @@ function Pages() {
   const title = useReplicated(({ title }) => title, { optimistic: true });
   const name = useMyName();
 
-  // The list of events shows this title without opening the group.
+  // The list of events shows this title without opening the group, and the file of a personal link has it.
   useEffect(() => void group.rename(title).catch(console.warn), [group, title]);
 
   return (

@@ -3,36 +3,45 @@ import type { UserEntry } from 'flotilla';
 import { useUsers } from 'flotilla/react';
 import { roleNames, useGroup } from './group.ts';
 import { NameForm, useMyName } from './NameForm.tsx';
-import { useAction } from './use-action.tsx';
 
-const nameOf = ({ name }: UserEntry) => name || 'Guest';
+/** Lets a change wait while the event is open. The sync status shows that, and any failure. */
+const patiently = { timeoutMs: Infinity };
 
 export function Members() {
   const group = useGroup();
-  const { me, users } = useUsers();
+  const { me, people } = useUsers();
   const myName = useMyName();
-  const { run, isBusy, failure } = useAction();
   const isOwner = me?.role === 'owner';
-  // A hosting Worker is a user too.
-  const members = users.filter(({ role }) => role !== 'server');
 
-  function setRole({ id }: UserEntry, role: string) {
-    if (id === me?.id && !confirm('Stop being an owner? Only another owner can undo that.')) return;
-    void run(() => group.users.setRole(id, role));
+  /** Users choose their names, so those who have the same one also get the start of their ids. */
+  function nameOf(user: UserEntry) {
+    const name = user.name || 'Guest';
+    const hasNamesake = people.some((other) => other !== user && other.name.toLowerCase() === user.name.toLowerCase());
+    return hasNamesake ? `${name} #${user.id.slice(0, 4)}` : name;
+  }
+
+  // An arrow key changes a closed list at once, so every change needs a confirmation.
+  function setRole(user: UserEntry, role: string) {
+    if (confirm(roleQuestion(user, role))) group.users.setRole(user.id, role, patiently).catch(console.warn);
+  }
+
+  function roleQuestion(user: UserEntry, role: string) {
+    if (user.id === me?.id) return 'Stop being an owner? Only another owner can undo that.';
+    if (role === 'owner') return `Make ${nameOf(user)} an owner? An owner can remove anybody, including you.`;
+    return `Change the role of ${nameOf(user)} to “${roleNames[role]}”?`;
   }
 
   function remove(user: UserEntry) {
     const question = user.id === me?.id ? 'Leave this event on all your devices?' : `Remove ${nameOf(user)}?`;
-    if (confirm(`${question} The seats stay booked.`)) void run(() => group.users.remove(user.id));
+    if (confirm(`${question} The seats stay booked.`)) group.users.remove(user.id, patiently).catch(console.warn);
   }
 
   return (
     <>
       <section className="card">
         <h2>Members</h2>
-        {failure}
         <ul>
-          {members.map((user) => (
+          {people.map((user) => (
             <li key={user.id}>
               <b>
                 {nameOf(user)} {user.id === me?.id && '(you)'}
@@ -41,7 +50,6 @@ export function Members() {
                 <select
                   aria-label={`Role of ${nameOf(user)}`}
                   value={user.role}
-                  disabled={isBusy}
                   onChange={({ target }) => setRole(user, target.value)}
                 >
                   {Object.entries(roleNames).map(([role, name]) => (
@@ -54,9 +62,7 @@ export function Members() {
                 <small>{roleNames[user.role]}</small>
               )}
               {(isOwner || user.id === me?.id) && (
-                <button disabled={isBusy} onClick={() => remove(user)}>
-                  {user.id === me?.id ? 'Leave' : 'Remove'}
-                </button>
+                <button onClick={() => remove(user)}>{user.id === me?.id ? 'Leave' : 'Remove'}</button>
               )}
             </li>
           ))}

@@ -1,18 +1,20 @@
 /** The seating plan. */
 import { trackSync } from 'flotilla';
 import { useUsers } from 'flotilla/react';
-import { useGroup, useReplicated } from './group.ts';
+import { useGroup, useReplicated, viewOnly } from './group.ts';
 import { type Command, may, seats } from './rules.ts';
 
 export function Seats() {
   const { submit } = trackSync(useGroup());
-  const { me, users } = useUsers();
+  const { me, people } = useUsers();
   // The optimistic state includes this tab's unsaved changes.
   const state = useReplicated((state) => state, { optimistic: true });
+  const saved = useReplicated(({ holders }) => holders);
 
-  function nameOf(holder: string) {
+  function describe(holder: string | undefined) {
+    if (holder === undefined) return 'Free';
     if (holder === me?.id) return 'You';
-    return users.find(({ id }) => id === holder)?.name || 'Taken';
+    return people.find(({ id }) => id === holder)?.name || 'Taken';
   }
 
   function send(command: Command) {
@@ -25,24 +27,22 @@ export function Seats() {
       <h2>
         {seats.length - Object.keys(state.holders).length} of {seats.length} seats free
       </h2>
-      <p>
-        {me?.role === 'reader'
-          ? 'You can only view. Ask an owner to let you book.'
-          : 'Choose a seat to book it, and again to cancel.'}
-      </p>
+      <p>{me?.role === 'reader' ? viewOnly : 'Choose a seat to book it, and again to cancel.'}</p>
       <div className="seats">
         {seats.map((seat) => {
           const holder = state.holders[seat];
+          // Until a booking is saved, somebody else may get the seat.
+          const isSaved = holder === saved[seat];
           const command: Command = holder ? { op: 'cancel', seat, holder } : { op: 'book', seat };
           return (
             <button
               key={seat}
-              className={holder && 'taken'}
-              aria-pressed={me !== null && holder === me.id}
+              className={isSaved ? holder && 'taken' : 'unsaved'}
+              aria-pressed={isSaved && me !== null && holder === me.id}
               disabled={!me || !may(state, command, me)}
               onClick={() => send(command)}
             >
-              <b>{seat}</b> <small>{holder ? nameOf(holder) : 'Free'}</small>
+              <b>{seat}</b> <small>{isSaved ? describe(holder) : 'Unsaved'}</small>
             </button>
           );
         })}
