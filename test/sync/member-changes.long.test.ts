@@ -1,7 +1,6 @@
 /** A removal, a change of role and leaving wait in the sync status, or fail there. */
 import { beforeEach, expect, test, vi } from 'vitest';
 import { deleteDrafts } from '../../src/browser/kept-text.ts';
-import { createPageMemory } from '../../src/sync/page-memory.ts';
 import { fullTier } from '../cases.ts';
 import { collectWarnings } from '../warnings.ts';
 import { LinkClub, type Tab } from './link-club.ts';
@@ -103,14 +102,14 @@ test('a timeout and a refusal stay across reloads until they are dismissed, or t
   await club.settle();
   expect(ann.line).toBe(toReview);
   const page = ann.browser.pages.at(-1) ?? expect.fail('there is no page');
-  deleteDrafts({ ...page, memory: createPageMemory() }, ann.group.id, 'signOut');
+  deleteDrafts(page, ann.group.id, 'signOut');
   expect(records(ann)).toEqual([]);
 });
 
 test('another tab sees the wait, and then that the page was closed', fullTier, async () => {
   const { club, ann, ben } = await openClub({ members: 4, tabs: 2 });
   const other = club.tab(1);
-  await club.cluster.isolate(club.cluster.server ?? expect.fail('there is no server'));
+  await club.cluster.isolate(club.cluster.server);
   await ben.member.crash();
   await club.tab(3).member.crash();
   await club.settle();

@@ -28,7 +28,7 @@ const lockOf = ({ id }: MemberRecord): string => `flotilla.member-change.${id}`;
 
 /** Follows a call past its timeout. */
 const outcomeOf = (call: Promise<unknown>): Promise<unknown> =>
-  call.catch((error: unknown) => (error instanceof RaftError && error.settled) || call);
+  call.catch((error: unknown) => (error instanceof RaftError ? (error.settled ?? call) : call));
 
 export class MemberChanges implements Part {
   readonly #context: SyncContext;
