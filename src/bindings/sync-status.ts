@@ -20,8 +20,8 @@ import { hasSameContent } from './same-content.ts';
 
 type AnyResult = SyncStatusResult<unknown>;
 
-/** Only the store of an open group has `submit`. */
-export type SyncStore = Store<SyncStatus> & Partial<Pick<AnyResult, 'submit'>>;
+/** Only the store of an open group has `submit`, `undo` and `redo`. */
+export type SyncStore = Store<SyncStatus> & Partial<Pick<AnyResult, 'submit' | 'undo' | 'redo'>>;
 
 const isRefused = (cause: Cause | null | undefined): boolean =>
   cause?.kind === 'version-mismatch' && cause.reason === 'page-outdated';
@@ -91,6 +91,10 @@ export class SyncControls {
   readonly submit: AnyResult['submit'] = (command, options) =>
     this.#currentStore().submit?.(command, options) ?? notOpen();
 
+  readonly undo = (): void => this.#currentStore().undo?.();
+
+  readonly redo = (): void => this.#currentStore().redo?.();
+
   readonly show: AnyResult['show'] = (element) => {
     if (element === this.#view?.root) return;
     this.#view?.remove();
@@ -106,7 +110,8 @@ export class SyncControls {
   }
 
   resultOf(status: SyncStatus): AnyResult {
-    return { ...status, submit: this.submit, show: this.show };
+    const { submit, undo, redo, show } = this;
+    return { canUndo: false, canRedo: false, ...status, submit, undo, redo, show };
   }
 }
 

@@ -421,8 +421,8 @@ export function useOpenGroup<State, Command, Result, Value>(
 }
 
 /**
- * Tracks a group with `trackSync`, and returns its status with `submit` and `show`. Re-renders when the status changes.
- * Render the default view with `<div ref={show} />`.
+ * Tracks a group with `trackSync`, and returns its status with `submit`, `undo`, `redo` and `show`.
+ * Re-renders when the status changes. Render the default view with `<div ref={show} />`.
  * @param source a group, or the result of `useOpenGroup`, with which the status also says why the group has not opened,
  * and offers to reopen a stopped one. Null while there is none. Default: the group of the nearest `GroupProvider`.
  * @param options they do not need to be memoized

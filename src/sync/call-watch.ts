@@ -50,6 +50,11 @@ export class CallWatch {
     return call.stored;
   }
 
+  /** Returns undefined once the call has settled. */
+  proposalOf({ settled }: Proposed<unknown>): ProposalHandle | undefined {
+    return this.#calls.get(settled)?.proposal;
+  }
+
   #scan(): void {
     const { proposing, replica } = this.#context.group.control;
     for (const proposal of this.#newIn(replica().member.proposals)) {
@@ -83,7 +88,9 @@ export class CallWatch {
   #failed({ proposal, isTaking }: Call, error: RaftError): boolean | Promise<boolean> {
     // The outbox has the command, or exchanges it for a row, or the group has it.
     if (proposal.outboxState === 'persisted' || proposal.isSavedWithoutResult) return true;
-    if (isTaking || error.code === 'ABORTED') return false;
+    if (isTaking) return false;
+    // The user has undone the change, so its draft must not come back.
+    if (error.code === 'ABORTED') return true;
     return this.#review.keepUnstored(proposal, error);
   }
 }

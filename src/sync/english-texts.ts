@@ -189,6 +189,8 @@ function englishTexts(noun: string): AllTexts {
     refused: (reason) => `Not saved: ${reason}`,
     unlikely: (reason) => `Will probably be refused: ${reason}`,
     unsure: 'This may have been saved. Check before you try again.',
+    cannotUndo: 'This change cannot be undone. Check whether it was saved, and change it back yourself.',
+    undoWaits: 'your last undo or redo has to wait, so keep this page open',
     waits: 'Will be saved when the update is complete.',
     outdated: 'This needs another version of the app.',
     erased: `The history of this ${noun} was erased, and with it your earlier unsaved changes. Enter them again if you still need them.`,

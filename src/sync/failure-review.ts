@@ -35,6 +35,8 @@ export class FailureReview {
   readonly #own = new Map<string, OwnFailure>();
   /** Resolves like `Sent.stored`, for each command that `FailureSource` has reported. */
   readonly #kept = new WeakMap<ProposalHandle, Promise<boolean>>();
+  /** The id of each failed command's row, or null if the application has dropped it. */
+  readonly #rows = new WeakMap<ProposalHandle, string | null>();
   /** The unreviewed rows of other tabs. */
   readonly #others = new Map<string, 'left' | 'overdue'>();
 
@@ -51,6 +53,14 @@ export class FailureReview {
     return this.#own.size + this.#unreviewedOfOthers().length;
   }
 
+  /** Returns what has become of a failed command of this tab; undefined if it is a retry that never left its row. */
+  fateOf(proposal: ProposalHandle): { readonly row: string } | 'undecided' | 'dropped' | undefined {
+    const row = this.#rows.get(proposal);
+    if (row === undefined) return undefined;
+    if (row === null) return 'dropped';
+    return this.#own.has(row) ? 'undecided' : { row };
+  }
+
   #unreviewedOfOthers(): readonly KeptRow[] {
     return this.#list.ofKind(null).filter(({ id }) => !this.#own.has(id));
   }
@@ -62,6 +72,7 @@ export class FailureReview {
     const own: OwnFailure = { ...failure, wasBehind: running < machine.version, isStored: false };
     if (own.wasBehind && this.#maySendLater(proposal)) row.mayAwait = ownRules(this.#context);
     this.#own.set(row.id, own);
+    this.#rows.set(proposal, row.id);
     this.#context.changed();
 
     const removed = await this.#unlessStopped(failure.removed);
@@ -69,7 +80,8 @@ export class FailureReview {
     if (!own.isStored) this.#own.delete(row.id);
     this.#context.changed();
     if (own.isStored) return true;
-    if (removed === false || proposal.outboxState === 'not-persisted') return this.#put(this.#judge(row, own));
+    if (removed === false || proposal.outboxState === 'not-persisted')
+      return this.#put(proposal, this.#judge(row, own));
     // The next opening restores a stored command, and finds its outcome again.
     return proposal.outboxState === 'persisted' || this.#keepInterrupted(proposal, error);
   }
@@ -88,7 +100,7 @@ export class FailureReview {
     if (error.code === 'SIGNED_OUT') return false;
     if (error.outcome === 'unknown' && proposal.outboxState === 'persisting')
       return this.#keepInterrupted(proposal, error);
-    return this.#put(this.#failedRow(this.#list.newId(), proposal, error));
+    return this.#put(proposal, this.#failedRow(this.#list.newId(), proposal, error));
   }
 
   #keepInterrupted(proposal: ProposalHandle, error: RaftError): false {
@@ -103,7 +115,8 @@ export class FailureReview {
     return asFailed(this.#context, row, error, this.#list.followsChange(row));
   }
 
-  #put(row: KeptRow | null): Promise<boolean> {
+  #put(proposal: ProposalHandle, row: KeptRow | null): Promise<boolean> {
+    this.#rows.set(proposal, row?.id ?? null);
     return this.#list.put(row === null ? [] : [row]);
   }
 
@@ -139,6 +152,7 @@ export class FailureReview {
       this.#own.delete(id);
       if (row === undefined || row.review !== undefined) continue;
       const judged = this.#judge(row, own);
+      if (judged === null && own !== undefined) this.#rows.set(own.proposal, null);
       if (judged === null) dropped.push(id);
       else listed.push(judged);
     }

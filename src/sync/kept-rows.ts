@@ -50,7 +50,7 @@ export function payloadOf({ group }: SyncContext, command: unknown): Uint8Array 
 }
 
 /** Returns a row's command in this code's version; null if it has none, or cannot be converted. */
-export function commandOf({ group }: SyncContext, { payload }: KeptRow): Readable | null {
+export function commandOf({ group }: SyncContext, { payload }: Pick<KeptRow, 'payload'>): Readable | null {
   if (payload === undefined) return null;
   try {
     return group.control.commands.decodeConverted(payload);

@@ -39,6 +39,7 @@ export function validateSyncOptions(given: SomeOptions): SomeOptions {
     describe: validateFunction,
     describeForm: validateFunction,
     retry: validateFunction,
+    invert: validateFunction,
     onResult: validateFunction,
     onError: validateFunction,
     drafts: callOptions<DraftOptions>({ command: validateFunction, value: validateFunction }, 'command'),

@@ -4,40 +4,39 @@ import { derivedStore, Observable, type ReadableStore } from '../observable.ts';
 import { isSameNotice } from './notice-cache.ts';
 import type { SyncStatus } from './types.ts';
 
-export interface StatusSource {
-  compute(): SyncStatus;
+export interface StatusSource<Status extends SyncStatus = SyncStatus> {
+  compute(): Status;
   /** Takes the steps that are due. Called once after any number of changes, before subscribers are notified. */
   reconcile(hasSubscriber: boolean): void;
   /** Returns another value after a change whose event is deferred, so that no reader sees an outdated "saved". */
   revision?(): unknown;
 }
 
-function isSameStatus(one: SyncStatus, other: SyncStatus): boolean {
+function isSameStatus({ notices, ...one }: SyncStatus, { notices: otherNotices, ...other }: SyncStatus): boolean {
   return (
-    one.state === other.state &&
-    one.notices.length === other.notices.length &&
-    one.notices.every((notice, i) => isSameNotice(notice, other.notices[i])) &&
-    JSON.stringify(one.labels) === JSON.stringify(other.labels)
+    notices.length === otherNotices.length &&
+    notices.every((notice, i) => isSameNotice(notice, otherNotices[i])) &&
+    JSON.stringify(one) === JSON.stringify(other)
   );
 }
 
-export class StatusStore implements ReadableStore<SyncStatus> {
-  readonly #source: StatusSource;
+export class StatusStore<Status extends SyncStatus = SyncStatus> implements ReadableStore<Status> {
+  readonly #source: StatusSource<Status>;
   readonly #clock: Clock;
-  readonly #observable: Observable<SyncStatus>;
+  readonly #observable: Observable<Status>;
   /** `computed` equals `status`, but is newer, so the next status shares its cached notices. */
-  #last: { readonly status: SyncStatus; readonly computed: SyncStatus; readonly revision: unknown } | null = null;
+  #last: { readonly status: Status; readonly computed: Status; readonly revision: unknown } | null = null;
   #isStale = false;
   #isScheduled = false;
   #subscribers = 0;
 
-  constructor(source: StatusSource, clock: Clock) {
+  constructor(source: StatusSource<Status>, clock: Clock) {
     this.#source = source;
     this.#clock = clock;
     this.#observable = new Observable(this.getSnapshot, clock);
   }
 
-  readonly getSnapshot = (): SyncStatus => {
+  readonly getSnapshot = (): Status => {
     const last = this.#last;
     const revision = this.#source.revision?.();
     if (last !== null && !this.#isStale && last.revision === revision) return last.status;
@@ -48,7 +47,7 @@ export class StatusStore implements ReadableStore<SyncStatus> {
     return status;
   };
 
-  readonly subscribe = (listener: (status: SyncStatus) => void): (() => void) => {
+  readonly subscribe = (listener: (status: Status) => void): (() => void) => {
     const unsubscribe = derivedStore(this.#observable, (status) => status).subscribe(listener);
     let isSubscribed = true;
     this.#subscribers++;

@@ -19,7 +19,7 @@ import { SizeWatch } from './size-watch.ts';
 import { type StatusSource, StatusStore } from './status-store.ts';
 import { successorNotices } from './successor-notice.ts';
 import type { UnsavedCounts } from './texts.ts';
-import type { Draft, SubmitOptions, Submitted, SyncNotice, SyncStatus, SyncTracker } from './types.ts';
+import type { Draft, SubmitOptions, Submitted, SyncNotice, SyncStatus, SyncTracker, UndoStatus } from './types.ts';
 import { createUpdates } from './updates.ts';
 import { Upgrading } from './upgrading.ts';
 import { outdatedPeerNotices, problemsOf, remarksOf, waysOut, waysOutOfReplay } from './ways-out.ts';
@@ -64,7 +64,7 @@ function followReplacements(context: SyncContext): void {
   });
 }
 
-class Tracker implements StatusSource {
+class Tracker implements StatusSource<SyncStatus & UndoStatus> {
   readonly api: SyncTracker<unknown>;
   readonly forms: FormDrafts;
   readonly #context: SyncContext;
@@ -113,6 +113,8 @@ class Tracker implements StatusSource {
       subscribe,
       submit: (command, given) => this.#submit(command, given),
       draft: (field) => this.#draft(field),
+      undo: () => this.#changes.history.undo(),
+      redo: () => this.#changes.history.redo(),
       onPropose: this.#changes.onPropose,
     };
 
@@ -158,7 +160,11 @@ class Tracker implements StatusSource {
     this.#updates.watch(hasSubscriber, error && { error });
   }
 
-  compute(): SyncStatus {
+  compute(): SyncStatus & UndoStatus {
+    return { ...this.#status(), ...this.#changes.history.status() };
+  }
+
+  #status(): SyncStatus {
     const switching = this.#unusedLink.status();
     if (switching !== null) return switching;
     const error = blockingError(this.#context);
@@ -224,8 +230,9 @@ class Tracker implements StatusSource {
     const problems = problemsOf(this.#context);
     const unsaved = this.#unsaved();
     const notInForce = this.#restrictions?.waiting.length ? [texts.notInForce] : [];
+    const undoWaits = problems.length > 0 && this.#changes.history.isWaiting ? [texts.undoWaits] : [];
     const text = texts.status(
-      [...problems, ...notInForce, ...remarksOf(this.#context)],
+      [...problems, ...undoWaits, ...notInForce, ...remarksOf(this.#context)],
       unsaved,
       this.#changes.counts().refused + (this.#people?.members.counts().failed ?? 0),
     );

@@ -46,6 +46,24 @@ test('the status and `submit` leave a group as soon as the source does', async (
   expect(group.pending).toEqual([]);
 });
 
+test('`undo` and `redo` follow the source, and do nothing without a group', async () => {
+  const tabs = new Tabs();
+  const group = await tabs.opened(tabs.open(0).create(list, signalingUrl, {}));
+  const source = shallowRef<List | null>(group);
+  const scope = effectScope();
+  onTestFinished(() => scope.stop());
+  const sync = scope.run(() => vue.useSyncStatus(source, { invert: (item) => `no ${item}` })) ?? expect.unreachable();
+  const { submit, undo, redo } = sync.value;
+  submit('milk');
+  await tabs.until(() => sync.value.canUndo && sync.value.state === 'saved', 'the change to be saved');
+  undo();
+  await tabs.until(() => sync.value.canRedo && sync.value.state === 'saved', 'the undo to be saved');
+  source.value = null;
+  redo();
+  expect(sync.value).toMatchObject({ canUndo: false, canRedo: false });
+  expect(group.optimistic).toEqual(['milk', 'no milk']);
+});
+
 test('N9 a page that is refused while it opens looks for an update, until the refusal ends', async () => {
   const waiting = { present: 1, signaling: 'connected', reason: 'waiting' } as const;
   const opening = (reason: 'page-outdated' | 'peer-outdated') =>

@@ -39,7 +39,7 @@ async function start(outbox: boolean): Promise<void> {
   Object.defineProperties(context.users, { isActive: { value: true }, id: { get: () => user } });
   vi.spyOn(context.users, 'otherMakerOf').mockImplementation(() => (user === ann ? undefined : 'Ann'));
   list = new KeptList(context);
-  sender = new ChangeSender(context, list, new CallWatch(context, new FailureReview(context, list)));
+  sender = new ChangeSender(context, list, new CallWatch(context, new FailureReview(context, list)), vi.fn());
 }
 
 /** Lists a change of Ann, whose id is its command. */

@@ -60,6 +60,8 @@ export interface ProposalHandle {
   readonly needsOutbox: boolean;
   /** See `StoredProposal.madeBy`. */
   readonly madeBy?: Maker | undefined;
+  /** See `OutboxRequest.take`. */
+  readonly take?: KeptWrite | undefined;
   /** The index of the entry that applied the command; null while it is pending, and if it failed. */
   readonly appliedAt: Index | null;
   /** The outcome of a committed command while it waits for more disks (D15). The state already reflects it. */
