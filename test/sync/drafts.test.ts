@@ -93,8 +93,16 @@ test('`submit` sends nothing for saved text, and fails for a removed field or a 
   expect(title(tab).submit().error?.code).toBe('CLOSED');
 });
 
-test('a refused draft stays in its field, unless that has changed meanwhile', async () => {
-  const tab = await browser.open();
+/** The rules of the notes compare no texts, so an outdated draft gets the command that they refuse. */
+const refusingConflicts: Parameters<NoteBrowser['open']>[1] = {
+  drafts: {
+    command: ({ field, text, was }, state) => [field, was === state[field] ? text : 'Too long'],
+    value: (field, state) => state[field],
+  },
+};
+
+test('a refused draft stays in its field, unless only a conflict has refused it', async () => {
+  const tab = await browser.open(undefined, refusingConflicts);
   title(tab).type('Too long');
   title(tab).save();
   expect(title(tab).getSnapshot()).toBe('Too long');
@@ -102,7 +110,11 @@ test('a refused draft stays in its field, unless that has changed meanwhile', as
   tab.sync.submit(['title', 'Other']);
   title(tab).save();
   await settle();
-  expect(noticesOf(tab)).toMatchObject([{ kind: 'refused', quote: 'Too long' }]);
+  expect(title(tab).getSnapshot()).toBe('Too long');
+  title(tab).type('Short');
+  title(tab).save();
+  await settle();
+  expect(noticesOf(tab)).toMatchObject([{ kind: 'refused', quote: 'Short' }]);
   expect(browser.storedDrafts()).toEqual([]);
 });
 
@@ -120,11 +132,8 @@ test('the status line counts a refused text once', async () => {
 });
 
 test('keeps the correction of a refused draft that a crash has brought back', async () => {
-  const options: Parameters<NoteBrowser['open']>[1] = {
-    drafts: { command: () => ['title', 'Too long'], value: (field, state) => state[field] },
-  };
   const { group } = await browser.open();
-  const first = await browser.open(undefined, options);
+  const first = await browser.open(undefined, refusingConflicts);
   title(first).type('At');
   await browser.tabs.outcome(group.propose(['title', 'Other']));
   await settle();
@@ -136,7 +145,7 @@ test('keeps the correction of a refused draft that a crash has brought back', as
   // Browsers write `localStorage` lazily, so the draft's deletion can be lost.
   for (const [key, value] of flushed) browser.pages.stored.set(key, value);
 
-  const second = await browser.open(undefined, options);
+  const second = await browser.open(undefined, refusingConflicts);
   title(second).type('At 6');
   title(second).save();
   await settle();

@@ -1,6 +1,6 @@
 /** Implements `SyncTracker.draft`: keeps typed text from the first keystroke until its command is stored. */
 import { RaftError } from '../../errors.ts';
-import type { Changes, Drafts, SyncContext } from '../context.ts';
+import type { Changes, Drafts, RefusedChange, SyncContext } from '../context.ts';
 import { draftNotice } from './draft-notice.ts';
 import { DraftStore, type StoredDraft } from './draft-store.ts';
 import { HeldDrafts } from './held-drafts.ts';
@@ -59,7 +59,7 @@ class FieldDrafts implements Drafts {
         isOnPage: this.#held.readers.isOnPage(draft.field),
         isUnstored: this.#store.hasFailed(draft.id),
         remarks: newer === null ? [] : [this.#context.texts.draftStale(newer)],
-        save: newer === null ? undefined : withCurrent((current) => this.#save(current)),
+        save: newer === null ? undefined : withCurrent((current) => this.#saveOver(current, newer)),
         discard: withCurrent((current) => this.#held.discard(current)),
       });
     });
@@ -137,6 +137,13 @@ class FieldDrafts implements Drafts {
     else if (command !== undefined && !this.#isLeftUndecided(draft)) this.#sendOrKeep(draft, command);
   }
 
+  /** "Save mine": the user has read `newer` in the notice, so the draft now starts from that text. */
+  #saveOver(draft: StoredDraft, newer: string): void {
+    const rebased = { ...draft, was: newer };
+    this.#held.put(rebased);
+    if (this.#newerText(rebased) === null) this.#save(rebased);
+  }
+
   /** A user who leaves the field of an outdated draft may be on her way to "Discard", past other controls. */
   #isLeftUndecided(draft: StoredDraft): boolean {
     return this.#context.environment.fields.isBlurring() && this.#newerText(draft) !== null;
@@ -168,8 +175,32 @@ class FieldDrafts implements Drafts {
     const { error } = this.#send(draft, command, { quiet: true });
     if (error === undefined) return;
     // The text stays in its field if the user can still save it there, for example by shortening it.
-    if (this.#valueOf(draft.field) === draft.was) this.#changes.report(error);
-    else this.#keep(draft, command, error);
+    const ownFault = this.#valueOf(draft.field) === draft.was ? error : this.#refusalApartFromConflict(draft);
+    if (ownFault === null) this.#keep(draft, command, error);
+    else this.#changes.report(ownFault, this.#asRefused(draft.field));
+  }
+
+  /** Returns why an outdated draft would be refused even if it had started from the saved text. */
+  #refusalApartFromConflict(draft: StoredDraft): RaftError | null {
+    const command = this.#commandOf({ ...draft, was: this.#valueOf(draft.field) ?? draft.was }) ?? null;
+    const verdict = command === null ? null : this.#context.host.preview(command);
+    return verdict instanceof RaftError ? verdict : null;
+  }
+
+  /** An undo empties the field, and a redo saves its text again, unless the user has typed another there. */
+  #asRefused(field: string): RefusedChange {
+    return {
+      withdraw: () => {
+        const draft = this.#held.get(field);
+        if (draft !== undefined) this.#held.discard(draft);
+        return () => {
+          if (draft === undefined || this.#held.get(field) !== undefined) return;
+          if (this.#context.host.erasures.covers(draft)) return;
+          this.#held.put(draft);
+          this.#save(draft);
+        };
+      },
+    };
   }
 
   /** Lists the draft of a removed item. It is not sent, because a reducer might accept the half-typed text. */
