@@ -25,7 +25,7 @@ async function muteFollower(group: TabCluster<unknown, unknown, unknown>): Promi
 test('the starter works with React Compiler @long', async ({ cluster }) => {
   const compiled = new Set<string>();
   const site = await serveStarter(reactCompiler(compiled));
-  expect([...compiled]).toEqual(expect.arrayContaining(['CardView', 'BoardPage', 'useDraft', 'useUndo']));
+  expect([...compiled]).toEqual(expect.arrayContaining(['CardView', 'BoardPage', 'useDraft', 'Tools']));
   try {
     let link = site.url;
     const group = await cluster<3, unknown, unknown, unknown>({

@@ -170,7 +170,7 @@ const scenes: Readonly<Record<string, (page: Page, other: Page) => Promise<void>
     await friday(other).press('Tab');
     await expect(friday(page)).toHaveValue('Pizza');
     await button(page, 'Undo').click();
-    await expect(page.getByRole('status')).toContainText('Friday was changed since');
+    await expect(page.getByRole('alert')).toContainText('Friday was changed since');
     await expect(friday(page)).toHaveValue('Pizza');
   },
   text: async (page, other) => {

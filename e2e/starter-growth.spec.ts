@@ -107,7 +107,7 @@ function testCosts(test: ReturnType<typeof starterTest>): void {
 base.describe('with React Compiler @long', () => {
   const compiled = new Set<string>();
   const test = starterTest(counting, reactCompiler(compiled));
-  test.beforeAll(() => expect([...compiled]).toEqual(expect.arrayContaining(['CardView', 'BoardPage', 'useUndo'])));
+  test.beforeAll(() => expect([...compiled]).toEqual(expect.arrayContaining(['CardView', 'BoardPage', 'Tools'])));
   testCosts(test);
 });
 

@@ -116,8 +116,61 @@ test('Discard discards an outdated edit, by mouse, touch and keyboard @long', as
 
   await conflict();
   await button(ann, 'Save mine').click();
-  await button(ann, 'Add as a new card').click();
-  await expect(cards(ben, 'To do')).toHaveText(['Pack!!!!', 'Pack!!! the tent']);
+  await expect(cards(ben, 'To do')).toHaveText(['Pack!!! the tent']);
+});
+
+test('Undo withdraws a refused edit, and no older card @long', async ({ visit }) => {
+  const ann = await visit('Ann', undefined, phone);
+  await add(ann, 'To do', 'Pack', 'Cook');
+  const ben = await visit('Ben', await linkOf(ann));
+  for (const page of [ann, ben]) await button(page, 'Pack').click();
+  await ann.keyboard.type(' the tent');
+  await ben.keyboard.type('!\n');
+  await expect(button(ann, 'Save mine')).toBeVisible();
+  await ann.keyboard.press('Enter');
+  await expect(region(ann, 'Refused cards')).toContainText('Pack the tent');
+  await button(ann, 'Undo').click();
+  await expect(status(ann)).toHaveText(saved);
+  await expect(cards(ann, 'To do')).toHaveText(['Pack!', 'Cook']);
+  await button(ann, 'Redo').click();
+  await expect(region(ann, 'Refused cards')).toContainText('Pack the tent');
+  await expect(button(ann, 'Redo')).toBeFocused();
+
+  await button(ann, 'Cook').click();
+  await ann.keyboard.insertText('!'.repeat(1000));
+  await button(ann, 'Undo').click();
+  await expect(editor(ann)).toHaveCount(0);
+  await expect(cards(ann, 'To do')).toHaveText(['Pack!', 'Cook']);
+});
+
+test('an unsaved card is marked until it is saved @long', async ({ visit }) => {
+  const ann = await visit('Ann');
+  const ben = await leaveInTurn(ann, await visit('Ben', await linkOf(ann), phone), 'To do', 'Pack');
+  await add(ben, 'Done', 'Swim', 'Sail');
+  await button(ben, 'Undo').click();
+  await ben.reload();
+  await expect(ben.locator('.card[data-pending]')).toHaveText(['Swim']);
+  await expect(button(ben, 'Swim')).toHaveAccessibleDescription('Not saved yet');
+  await newTab(ann.context(), ben.url());
+  await expect(status(ben)).toHaveText(saved);
+  await expect(ben.locator('[data-pending]')).toHaveCount(0);
+});
+
+test('removing a card by keyboard keeps the focus in its column, and a fourth column fits @long', async ({ visit }) => {
+  const ann = await visit('Ann');
+  await add(ann, 'To do', 'Pack', 'Cook', 'Read');
+  for (const [removed, focused] of [
+    ['Cook', button(ann, 'Read')],
+    ['Read', button(ann, 'Pack')],
+    ['Pack', ann.getByLabel('New card in To do')],
+  ] as const) {
+    await button(ann, `Remove ${removed}`).press('Enter');
+    await expect(button(ann, removed)).toHaveCount(0);
+    await expect(focused).toBeFocused();
+  }
+  await region(ann, 'Done').evaluate((column) => column.after(column.cloneNode(true)));
+  const tops = await ann.locator('.column').evaluateAll((all) => all.map((it) => it.getBoundingClientRect().top));
+  expect(tops).toEqual(Array(4).fill(tops[0]));
 });
 
 test('a choice outside a form is no unsaved text @long', async ({ visit }) => {

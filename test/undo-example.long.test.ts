@@ -1,30 +1,34 @@
 /**
- * The machine and the stacks of `examples/undo`, in a virtual cluster.
+ * The machine of `examples/undo` with a tracker's undo, in a virtual cluster.
  *
  * @module-tag full
  */
 import * as fc from 'fast-check';
-import type { RaftError } from 'flotilla';
 import { type Fault, openCluster } from 'flotilla/testing';
 import { assert, expect, onTestFinished, test } from 'vitest';
 import { planV1 } from '../examples/undo/plan-v1.ts';
 import { edit, plan } from '../examples/undo/plan.ts';
-import { UndoHistory } from '../examples/undo/undo-history.ts';
+import type { SomeGroup } from '../src/sync/context.ts';
+import { trackerOf } from '../src/sync/tracker.ts';
+import type { ProcessClock } from '../toolkit/world/process-clock.ts';
+import { VirtualPages } from './sync/virtual-page.ts';
 
 const days = ['Friday', 'Saturday'] as const;
 const forever = { timeoutMs: Infinity };
 
 async function open() {
-  const cluster = await openCluster({ machine: plan, outbox: true });
+  const cluster = await openCluster({ machine: plan });
   onTestFinished(() => cluster.close());
   const [, ann, bob] = cluster.members.map((member) => {
     const { group } = member;
-    const errors: RaftError[] = [];
-    const history = new UndoHistory(group, (error) => errors.push(error));
-    const write = (day: string, text: string) => history.propose(edit(group.optimistic, day, text));
+    // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- a virtual member has such a clock
+    const page = new VirtualPages().open(group.control.clock as ProcessClock);
+    const history = trackerOf(group as unknown as SomeGroup, { invert: (_, inverse) => inverse }, page);
+    const errors = () => history.getSnapshot().notices.filter(({ kind }) => kind === 'error' || kind === 'refused');
+    const write = (day: string, text: string) => history.submit(edit(group.optimistic, day, text));
     const texts = () => days.map((day) => group.optimistic[day]?.text ?? '');
     const sync = async () => {
-      await cluster.wait(Promise.allSettled(group.pending.map(({ settled }) => settled)));
+      await cluster.advance(10_000);
       await member.read(forever);
     };
     return { member, group, errors, history, write, texts, sync };
@@ -46,18 +50,25 @@ test.for([1, 2, 3, 4])('one user undoes and redoes as in a local editor, seed %i
       await outage?.undo();
       outage = outage ? null : await ann.member.offline();
     } else if (next === 'undo' || next === 'redo') {
+      const awaitsOutcome = ann.group.pending.at(-1)?.phase === 'sent';
       ann.history[next]();
+      if (awaitsOutcome) {
+        await outage?.undo();
+        outage = null;
+        await ann.sync();
+      }
       position = next === 'undo' ? Math.max(position - 1, 0) : Math.min(position + 1, versions.length - 1);
     } else {
       versions.splice(++position, Infinity, ann.texts().with(days.indexOf(next), `${i}`));
       ann.write(next, `${i}`);
     }
     expect(ann.texts()).toEqual(versions[position]);
-    expect([ann.history.canUndo, ann.history.canRedo]).toEqual([position > 0, position < versions.length - 1]);
+    const { canUndo, canRedo } = ann.history.getSnapshot();
+    expect([canUndo, canRedo]).toEqual([position > 0, position < versions.length - 1]);
   }
   await outage?.undo();
   await ann.sync();
-  expect([ann.texts(), ann.errors]).toEqual([versions[position], []]);
+  expect([ann.texts(), ann.errors()]).toEqual([versions[position], []]);
 });
 
 test.for([1, 2, 3, 4, 5, 6])(
@@ -74,12 +85,12 @@ test.for([1, 2, 3, 4, 5, 6])(
         const day = i % 2 === 0 ? 0 : 1;
         bob.write(days[day], `Bob ${i}`);
         await bob.sync();
-        if (bob.errors.pop() === undefined) bobs[day] = `Bob ${i}`;
+        if (bob.texts()[day] === `Bob ${i}`) bobs[day] = `Bob ${i}`;
         await cluster.advance(1000);
       } else if (next === 'undo' || next === 'redo') ann.history[next]();
       else ann.write(next, `Ann ${i}`);
     }
-    while (ann.history.canUndo) ann.history.undo();
+    while (ann.history.getSnapshot().canUndo) ann.history.undo();
     await outage?.undo();
     await ann.sync();
     expect(bobs).not.toEqual(['', '']);
@@ -97,7 +108,7 @@ test("an offline edit and its undo keep another user's unseen edit", async () =>
   await outage.undo();
   await ann.sync();
   expect(ann.texts()).toEqual(['Pizza', '']);
-  expect(ann.errors[0]?.userMessage).toContain('Soup');
+  expect(ann.errors()).toEqual([]);
 });
 
 test('a refused undo is reported at once and only once, and the next undo continues', async () => {
@@ -107,10 +118,10 @@ test('a refused undo is reported at once and only once, and the next undo contin
   bob.write('Saturday', 'Soup');
   for (const user of [bob, ann]) await user.sync();
   ann.history.undo();
-  expect([ann.texts(), ann.errors.length, ann.history.canRedo]).toEqual([['Soup', 'Soup'], 1, false]);
+  expect([ann.texts(), ann.errors().length, ann.history.getSnapshot().canRedo]).toEqual([['Soup', 'Soup'], 1, false]);
   ann.history.undo();
   await ann.sync();
-  expect([ann.texts(), ann.errors.length]).toEqual([['', 'Soup'], 1]);
+  expect([ann.texts(), ann.errors().length]).toEqual([['', 'Soup'], 0]);
 });
 
 test('an undo restores a text that version 1 has stored', async () => {

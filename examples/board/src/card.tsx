@@ -1,9 +1,9 @@
 import { useDraggable } from '@dnd-kit/react';
-import { type KeyboardEvent, memo, useRef } from 'react';
+import { type KeyboardEvent, memo, type MouseEvent, useRef } from 'react';
 import { flushSync } from 'react-dom';
 import type { Card } from './board.ts';
 import { dragHelpId } from './dragging.tsx';
-import { isComposing, useDraft, useSync } from './sync.ts';
+import { isComposing, useDraft, useIsPending, useSync } from './sync.ts';
 
 type Caret = { hasFocus: boolean; selection: Parameters<HTMLTextAreaElement['setSelectionRange']> };
 
@@ -25,12 +25,20 @@ function keepCaret(editor: HTMLTextAreaElement) {
   };
 }
 
+/** Moves the focus to the next card, or else to the previous one, or else to the column's field. */
+function focusNeighbour(button: HTMLElement) {
+  const card = button.closest('li');
+  const neighbour = card?.nextElementSibling ?? card?.previousElementSibling ?? card?.closest('section');
+  neighbour?.querySelector<HTMLElement>(neighbour.matches('li') ? '.text, textarea' : 'input')?.focus();
+}
+
 // The reducer keeps the objects of unchanged cards, so `memo` skips them.
 export const CardView = memo(function CardView({ card }: { card: Card }) {
   const { id, text } = card;
   const { ref, handleRef, isDragging } = useDraggable({ id });
   const { submit } = useSync();
   const draft = useDraft(id);
+  const isPending = useIsPending(id);
   const textButton = useRef<HTMLButtonElement>(null);
 
   function edit() {
@@ -46,8 +54,14 @@ export const CardView = memo(function CardView({ card }: { card: Card }) {
     textButton.current?.focus();
   }
 
+  function remove({ currentTarget, detail }: MouseEvent<HTMLElement>) {
+    // No pointer has made a click without `detail`. After a tap, a focused field would open the phone's keyboard.
+    if (detail === 0) focusNeighbour(currentTarget);
+    submit({ op: 'remove', id, was: text });
+  }
+
   return (
-    <li ref={ref} className="card">
+    <li ref={ref} className="card" data-pending={isPending || undefined}>
       <button
         ref={handleRef}
         className="handle"
@@ -58,7 +72,7 @@ export const CardView = memo(function CardView({ card }: { card: Card }) {
         tabIndex={0}
       />
       {draft.text === undefined ? (
-        <button ref={textButton} className="text" title="Edit" onClick={edit}>
+        <button ref={textButton} className="text" title={isPending ? 'Not saved yet' : 'Edit'} onClick={edit}>
           {text}
         </button>
       ) : (
@@ -74,11 +88,7 @@ export const CardView = memo(function CardView({ card }: { card: Card }) {
           onKeyDown={onKeyDown}
         />
       )}
-      <button
-        className="remove"
-        aria-label={`Remove ${text}`}
-        onClick={() => submit({ op: 'remove', id, was: text })}
-      />
+      <button className="remove" aria-label={`Remove ${text}`} onClick={remove} />
     </li>
   );
 });

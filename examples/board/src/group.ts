@@ -17,11 +17,10 @@ const presence = definePresence({
 export const options = {
   machine,
   presence,
-  outbox: true, // an undo uses `propose`, and must survive a reload like the changes of `submit`
   history: true, // this browser keeps earlier versions, for the History dialog
   ...network,
 };
 
-export const { GroupProvider, useGroup, usePresence, useReplicated } = hooksFor(machine, presence);
+export const { GroupProvider, useGroup, usePredictions, usePresence, useReplicated } = hooksFor(machine, presence);
 
 export const sentenceOf = (error: unknown) => (error instanceof RaftError ? error.userMessage : String(error));

@@ -31,6 +31,13 @@ test('a refused text becomes a card in the first column, and replaces none', () 
   }
 });
 
+test.each<Command>([
+  { op: 'remove', id: 'a', was: 'earlier' },
+  { op: 'rename', title: 'Trip', was: 'earlier' },
+])('a retry replaces no text that its user has not seen: $op', (command) => {
+  expect(() => run(start, [retry({ command, text: '' }, start)!])).toThrow('Somebody else');
+});
+
 const edit = (id: string, was: string, text: string): Command => ({ op: 'edit', id, was, text });
 
 test.each<[string, Command[], string[]]>([

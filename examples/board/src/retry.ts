@@ -20,14 +20,17 @@ function retryEdit(command: Extract<Command, { op: 'edit' }>, { columns }: Board
   return copy ? newCard(text) : newCard(text, copyId(id));
 }
 
-/** Returns null only if the board has the change, because Flotilla then deletes it. */
+/**
+ * Returns null only if the board has the change, because Flotilla then deletes it. `was` is never updated: a retry
+ * would then delete or overwrite a text that its user has not seen.
+ */
 export function retry(change: { command: Command | undefined; text: string }, board: Board): Command | null {
   const { command } = change;
   if (!command) return newCard(change.text); // another version of the app has written it
   const found = 'id' in command ? findCard(board.columns, command.id) : null;
   switch (command.op) {
     case 'rename':
-      return board.title === command.title ? null : { ...command, was: board.title };
+      return board.title === command.title ? null : command;
     case 'add':
       if (found) return found.card.text === command.text ? null : newCard(command.text);
       return hasRoom(board, command.to) ? command : { ...command, ...firstColumn };
@@ -39,7 +42,7 @@ export function retry(change: { command: Command | undefined; text: string }, bo
     case 'remove': {
       const copy = findCard(board.columns, copyId(command.id))?.card;
       if (copy?.text === command.was) return { ...command, id: copy.id };
-      return found && { ...command, was: found.card.text };
+      return found && command;
     }
     default:
       return command;

@@ -2,7 +2,7 @@
 import { type DraftText, type SyncOptions, trackSync } from 'flotilla';
 import { type KeyboardEvent, useSyncExternalStore } from 'react';
 import { type Board, columnIds, columnRules, type Command, findCard } from './board.ts';
-import { useGroup } from './group.ts';
+import { useGroup, usePredictions } from './group.ts';
 import { lostChanges } from './lost-changes.ts';
 import { retry } from './retry.ts';
 
@@ -33,12 +33,13 @@ function describe(command: Command) {
   return 'text' in command ? command.text : undefined;
 }
 
-export const syncOptions: SyncOptions<Board, Command> = {
+export const syncOptions: SyncOptions<Board, Command, Command> = {
   noun: 'board',
   checkForUpdate: import.meta.env.BASE_URL, // an outdated tab reloads itself once the site has another build
   drafts: { value: savedText, command: commandOf },
   describe,
   retry,
+  invert: (_, inverse) => inverse, // the reducer returns it
   lostChanges,
   texts: {
     labels: { refused: 'Refused cards' },
@@ -57,6 +58,10 @@ export function useDraft(field: string) {
   const { subscribe, getSnapshot, type, save, discard } = useSync().draft(field);
   return { text: useSyncExternalStore(subscribe, getSnapshot), type, save, discard };
 }
+
+/** Whether this tab has a change of a card, or of the title, that is not saved yet. */
+export const useIsPending = (field: string) =>
+  usePredictions((all) => all.some(({ command }) => ('id' in command ? command.id : 'title') === field));
 
 /** Whether a key belongs to an input method. Safari ends the composition before it reports the confirming Enter. */
 export const isComposing = ({ nativeEvent }: KeyboardEvent) => nativeEvent.isComposing || nativeEvent.keyCode === 229;
