@@ -1,9 +1,10 @@
 /** Finds and lists the groups that a host has stored, for `openGroup` and `listGroups` in pages and in Node. */
 import { RaftError } from '../errors.ts';
 import type { GroupId } from '../ids.ts';
-import type { GroupRecord } from '../storage/database.ts';
-import { countKeptChanges } from '../storage/kept-table-of.ts';
+import { type Database, type GroupRecord, storeOf } from '../storage/database.ts';
+import { keptChanges } from '../storage/kept-table-of.ts';
 import type { Host } from './host.ts';
+import { countUnsent } from './unsent-commands.ts';
 
 /** A group that is stored in this browser, or in the store of a Node process. */
 export interface StoredGroup {
@@ -19,7 +20,7 @@ export interface ListedGroup extends StoredGroup {
   readonly name: string | null;
   /** When the group was last opened in this browser, in milliseconds since the Unix epoch; null if never. */
   readonly usedAt: number | null;
-  /** The number of this browser's commands that are still waiting in the outbox. See also `countKept`. */
+  /** The number of this browser's commands that wait in the outbox, and are not saved yet. See also `countKept`. */
   readonly waiting: number;
 }
 
@@ -55,20 +56,31 @@ export function describeStored({ group, machine, name, usedAt }: GroupRecord, wa
   return { id: group, machine, name: name ?? null, usedAt: usedAt ?? null, waiting };
 }
 
-/** Lists the stored groups, most recently used first. See `ListOptions`. */
-export async function listStored(
-  host: Host,
-  { copies = true, countKept = false }: { readonly copies?: boolean; readonly countKept?: boolean } = {},
-): Promise<readonly ListedGroup[]> {
+/** Returns the records of the groups to list, most recently used first. */
+export async function listRecords(host: Host, copies: boolean): Promise<readonly GroupRecord[]> {
   const all = await host.groups();
   const isCopy = ({ origin }: GroupRecord): boolean =>
     origin !== undefined && all.some(({ group }) => group === origin.group);
   const records = all.filter((record) => record.replaced?.cause !== 'unconfirmed' && (copies || !isCopy(record)));
+  return records.sort((one, other) => (other.usedAt ?? 0) - (one.usedAt ?? 0));
+}
+
+/** Like `countUnsent`, but counts all stored commands of a damaged group, which must stay listed to be deleted. */
+export function countListed(database: Database, record: GroupRecord): Promise<number> {
+  return countUnsent(database, record).catch(() => database.waiting(record.group, storeOf(record)));
+}
+
+/** Lists the stored groups. See `ListOptions`. */
+export async function listStored(
+  host: Host,
+  { copies = true, countKept = false }: { readonly copies?: boolean; readonly countKept?: boolean } = {},
+): Promise<readonly ListedGroup[]> {
+  const records = await listRecords(host, copies);
   async function countWaiting(record: GroupRecord): Promise<number> {
-    const pending = await host.waiting(record);
-    const kept = countKept ? await countKeptChanges(host.internals().groups.platform.database, record.group) : 0;
+    const { database } = host.internals().groups.platform;
+    const pending = await countListed(database, record);
+    const kept = countKept ? (await keptChanges(database, record.group)).length : 0;
     return pending + kept;
   }
-  const listed = await Promise.all(records.map(async (record) => describeStored(record, await countWaiting(record))));
-  return listed.sort((one, other) => (other.usedAt ?? 0) - (one.usedAt ?? 0));
+  return Promise.all(records.map(async (record) => describeStored(record, await countWaiting(record))));
 }

@@ -1,48 +1,14 @@
 /** Decides from a store alone whether deleting it could lose commands, or a needed vote. Used by `signOut`. */
 import { configurationIn, exclusionOf, isVoter, membersOf } from '../core/configuration.ts';
-import type { Configuration, Entry, NodeId, PersistentState } from '../core/types.ts';
+import type { Configuration, NodeId, PersistentState } from '../core/types.ts';
 import { serverKeyOf } from '../identity/invite.ts';
 import { mayBeDeleted } from '../identity/sign-out-notice.ts';
 import { wasRemoved } from '../identity/stored-keys.ts';
-import { decodeHeader } from '../machine/log/log-command.ts';
-import { outboxStore, type SharedDatabase } from '../storage/cross-tab-database.ts';
 import { type Database, type GroupRecord, type Sighting, storeOf } from '../storage/database.ts';
-import { RecordDatabase } from '../storage/record-storage.ts';
-import type { Placement } from '../storage/storage.ts';
-import { StoredState } from '../storage/stored-state.ts';
 import type { Host } from './host.ts';
 import { canContinue, covers, type Loss, type SignOutTarget } from './signing-out.ts';
+import { countUnsent } from './unsent-commands.ts';
 import { mayChangeState } from '../machine/log/entries.ts';
-
-/** Returns whether an entry is the last command that an outbox has sent. */
-function isLastSent(entry: Entry, { session, next }: Placement): boolean {
-  if (entry.kind !== 'command') return false;
-  try {
-    const header = decodeHeader(entry.data);
-    return header.session === session && header.sequence === next - 1;
-  } catch {
-    // The apply loop ignores a malformed entry too.
-    return false;
-  }
-}
-
-/** A tab that closes right after an outcome leaves that command in its outbox, so this also looks at the log. */
-export async function hasUnsent(database: Database, record: GroupRecord): Promise<boolean> {
-  const { group } = record;
-  if ((await database.waiting(group, storeOf(record))) === 0) return false;
-  if (!(database instanceof RecordDatabase)) return true;
-  const entries = (await database.committed(storeOf(record)))?.state.entries ?? [];
-  const numbers = (await (database as Partial<SharedDatabase>).outboxes?.(group)) ?? [];
-  for (const store of [storeOf(record), ...numbers.map((number) => outboxStore(group, number))]) {
-    const stored = new StoredState();
-    stored.load(await database.records(store).read(), Number.MAX_SAFE_INTEGER);
-    const { placement, commands } = stored.outbox.loaded;
-    if (commands.length === 0) continue;
-    if (placement === null || commands.some(({ number }) => number > placement.last)) return true;
-    if (!entries.some((entry) => isLastSent(entry, placement))) return true;
-  }
-  return false;
-}
 
 /** Returns whether a member's store can never run again, so that it confirms nobody's sign-out. */
 export function isFormerMember({ member, keys, isCopy }: GroupRecord, configuration: Configuration): boolean {
@@ -135,7 +101,7 @@ export async function unwitnessedLosses(host: Host, target: SignOutTarget): Prom
  */
 export async function storedLoss(database: Database, record: GroupRecord, since = 0): Promise<Loss | null> {
   const { group, origin, retainedLogs = [] } = record;
-  if (await hasUnsent(database, record)) return { code: 'UNSENT_COMMANDS', group };
+  if ((await countUnsent(database, record)) > 0) return { code: 'UNSENT_COMMANDS', group };
   if (record.replaced?.cause === 'unconfirmed') return null;
   // A retained log may have commands that a recovery has dropped.
   const isRetained = origin !== undefined || retainedLogs.length > 0;

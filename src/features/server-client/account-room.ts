@@ -14,8 +14,8 @@ import { type Host, openRequest, typed } from '../../host/host.ts';
 import type { AccountRoomOptions, SearchHooks } from '../../host/named-room.ts';
 import { isOtherUserError, isStoreChanged, otherUserError } from '../../host/other-user.ts';
 import { waitForState } from '../../host/public-api.ts';
-import { hasUnsent } from '../../host/stored-loss.ts';
 import { unsavedWorkError } from '../../host/unsaved-work.ts';
+import { countUnsent } from '../../host/unsent-commands.ts';
 import { derive } from '../../identity/crypto.ts';
 import { hostSigner } from '../../identity/host-keys.ts';
 import { type DecodedInvite, serverKeyOf } from '../../identity/invite.ts';
@@ -410,7 +410,7 @@ class AccountRoom {
   async #refuseIfUnsaved(record: GroupRecord): Promise<void> {
     const { database, storedDrafts } = this.#init.host.internals().groups.platform;
     const hasDrafts = storedDrafts?.hasInput(record.group) === true;
-    if (hasDrafts || (await hasKeptChanges(database, record.group)) || (await hasUnsent(database, record))) {
+    if (hasDrafts || (await hasKeptChanges(database, record.group)) || (await countUnsent(database, record)) > 0) {
       throw unsavedWorkError(record);
     }
   }
