@@ -2,6 +2,7 @@
 import type { GroupId } from '../../ids.ts';
 import type { KeptRow, KeptTable, KeptWrite } from '../kept-table.ts';
 import { type DatabaseUser, isDuplicateKey, readAtOnce, writeAtOnce } from './indexeddb-connection.ts';
+import { announceListChange } from './list-changes.ts';
 
 export function indexedDbKept(connection: DatabaseUser): KeptTable {
   return {
@@ -16,6 +17,7 @@ export function indexedDbKept(connection: DatabaseUser): KeptTable {
       connection.use('writing to the storage', async (database) => {
         try {
           await writeAtOnce(database, ['chunks'], (transaction) => requestKept(transaction, writes));
+          for (const group of new Set(writes.map((write) => write.group))) announceListChange(group);
           return true;
         } catch (error) {
           if (isDuplicateKey(error)) return false;

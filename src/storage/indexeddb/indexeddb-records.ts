@@ -24,6 +24,7 @@ import {
   transactionOptions,
   writeAtOnce,
 } from './indexeddb-connection.ts';
+import { announceListChange } from './list-changes.ts';
 import { requestKept } from './indexeddb-kept.ts';
 import type { Durability, WriteOptions } from '../storage.ts';
 import { possiblyUnsynced, type RecordPut, UnsyncedRecords } from '../unsynced-records.ts';
@@ -173,6 +174,7 @@ export class IndexedDbRecords implements RecordTables {
       }
     });
     this.#unsynced.committed(changes, options);
+    if (changes.some(({ table }) => table === 'commands')) announceListChange(this.#group);
   }
 
   /**
