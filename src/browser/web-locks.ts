@@ -25,8 +25,14 @@ const announceMs = 250;
 /** How long a reloaded page waits for a lock that the previous page may still be releasing. */
 const reloadGraceMs = 300;
 
+/** How long a borrower may take for its last writes. It needs milliseconds, unless its page is frozen. */
+const returnMs = 1000;
+
 /** Returns the name of a store's lock, which is also that of the channel for its pings. */
 export const nameOf = (store: GroupId): string => `flotilla.store.${store}`;
+
+/** Returns the name of the lock which shows that a group's lock is only borrowed. */
+const borrowedMark = (group: GroupId): string => `${nameOf(group)}.borrowed`;
 
 interface PingChannel extends Pick<BroadcastChannel, 'postMessage' | 'close'> {
   onmessage: ((event: MessageEvent) => void) | null;
@@ -62,11 +68,44 @@ export class WebLocks implements StoreLocks {
 
   async take(store: GroupId): Promise<StoreLock | null> {
     const lock = await this.#request(store, { ifAvailable: true });
+    if (lock !== null) return lock;
+    const isReturning = isGroupId(store) && (await this.#askBack(store));
     const wasHere = this.#page.session()?.getItem(nameOf(store)) === '';
-    if (lock !== null || !wasHere) return lock;
+    // A borrower may have finished between the request and the question.
+    if (!isReturning && !wasHere) return isGroupId(store) ? this.#request(store, { ifAvailable: true }) : null;
     const grace = new AbortController();
-    this.#page.after(reloadGraceMs, () => grace.abort());
+    this.#page.after(isReturning ? returnMs : reloadGraceMs, () => grace.abort());
     return this.#request(store, { signal: grace.signal });
+  }
+
+  async borrow(group: GroupId, wanted: () => void): Promise<StoreLock | null> {
+    // It listens before it shows the mark, and has the mark for as long as it has the lock.
+    const pings = this.#page.openChannel(nameOf(group));
+    pings.onmessage = ({ data }: { readonly data: unknown }) => data === 'ask' && wanted();
+    let mark: StoreLock | null = null;
+    let lock: StoreLock | null = null;
+    const release = (): void => {
+      pings.close();
+      lock?.release();
+      mark?.release();
+    };
+    try {
+      mark = await requestLock(this.#locks, borrowedMark(group), { ifAvailable: true }, () => () => undefined);
+      lock = mark && (await this.#request(group, { ifAvailable: true }));
+    } finally {
+      if (lock === null) release();
+    }
+    return lock && { ...lock, release };
+  }
+
+  /** Asks for a group's lock if it is only borrowed, and returns whether it is. */
+  async #askBack(group: GroupId): Promise<boolean> {
+    const { held = [] } = await browserRequests.track('locks', this.#locks.query());
+    if (held.every(({ name }) => name !== borrowedMark(group))) return false;
+    const pings = this.#page.openChannel(nameOf(group));
+    pings.postMessage('ask');
+    pings.close();
+    return true;
   }
 
   waitFor(group: GroupId, signal: AbortSignal): Promise<StoreLock | null> {

@@ -102,6 +102,7 @@ export class OpenGroups implements GroupContainer {
       lock?.release();
       throw error;
     }
+    if (request.addFeature) open.features.push(request.addFeature(open));
     this.byId.set(record.group, open);
     if (this.#isClosed) open.replicas.networked.stop(closedError());
     await open.start();

@@ -77,6 +77,8 @@ export interface MemberOptions {
   readonly uploadLimits?: UploadLimits | undefined;
   /** Whether this member takes no vote (V15). @internal */
   readonly isGuest?: boolean | undefined;
+  /** Whether upgrades, and the commands of a version that the group does not run yet, stay unsent (V18). @internal */
+  readonly holdsUpgrades?: boolean | undefined;
   /** The ticks without use after which the leader of a visible group rests (E25). Default: never. */
   readonly restAfterTicks?: number | undefined;
   /** Whether the time of a backend's group follows this server's clock even without `due` (C16). @internal */

@@ -174,6 +174,8 @@ export interface GroupRecord {
    * Whether a page has called `trackSync`, so that restored commands are kept if they fail before that call. @internal
    */
   readonly keepsFailures?: boolean;
+  /** Whether a tracker has had `onResult`, so that only an open page may send commands. @internal */
+  readonly reportsResults?: boolean;
   /** What this host knows of the erasures of a group with accounts (P45). @internal */
   readonly erasure?: ErasureMark;
   /** Whether an erasure has deleted unsaved work, and the user has yet to dismiss the notice. @internal */

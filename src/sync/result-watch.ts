@@ -26,6 +26,7 @@ export function watchResults(context: SyncContext, list: KeptList): () => void {
   const followed = new WeakSet<Promise<unknown>>();
   const newlyRestored = changedTail<Entry>();
   const newlyPending = changedTail<Entry>();
+  let marking: Promise<void> | undefined;
 
   async function report({ command, index }: Entry, result: unknown, predicted: unknown): Promise<void> {
     const text = context.guarded(() => context.options.onResult?.(result, command, predicted));
@@ -48,6 +49,7 @@ export function watchResults(context: SyncContext, list: KeptList): () => void {
 
   function scan(): void {
     if (context.options.onResult === undefined) return;
+    marking ??= context.host.markReportsResults();
     newlyRestored(group.restored).forEach(follow);
     newlyPending(group.pending).forEach(follow);
   }

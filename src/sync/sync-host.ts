@@ -29,6 +29,11 @@ async function markTracked({ platform: { database }, record }: FeatureContext): 
   await database.updateGroup(record.group, { keepsFailures: true });
 }
 
+async function markReportsResults({ platform: { database }, record }: FeatureContext): Promise<void> {
+  if (database.kept === undefined || record.reportsResults === true) return;
+  await database.updateGroup(record.group, { reportsResults: true });
+}
+
 async function exportStore({ platform: { database } }: FeatureContext, id: GroupId): Promise<Blob> {
   const pieces: BlobPart[] = [];
   for await (const piece of exportCustom(database, id)) pieces.push(piece as Uint8Array<ArrayBuffer>);
@@ -56,6 +61,7 @@ export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHo
     browserUser: () => replica().member.policy.signing.user?.(),
     // After a failed write, the next page's tracker gets the early failures from memory, and writes again.
     markTracked: () => markTracked(local).catch(() => undefined),
+    markReportsResults: () => markReportsResults(local).catch(() => undefined),
     isOwnSite: () => isOwnSite(local, environment.siteHost),
     isPrimary: () => local.replicas.isPrimary(),
     mayRecover: () => mayRecover(local),

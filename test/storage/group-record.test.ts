@@ -42,9 +42,9 @@ const keys: Required<GroupKeys> = {
   isLeaving: true,
   isSpare: true,
 };
-// Only a database with kept rows needs `keepsFailures`: see test/sync/failure-keeper.long.test.ts.
+// Only a database with kept rows needs `keepsFailures` and `reportsResults`: see test/sync/failure-keeper.long.test.ts.
 // Only one that tabs share needs `overtakenThrough`: see test/features/tabs/tab-order.long.test.ts.
-const full: Required<Omit<GroupRecord, 'keepsFailures' | 'overtakenThrough'>> = {
+const full: Required<Omit<GroupRecord, 'keepsFailures' | 'reportsResults' | 'overtakenThrough'>> = {
   ...record(group),
   spareStores: [otherGroup],
   erasure: {
