@@ -88,6 +88,7 @@ const calls: Readonly<Record<string, Call>> = {
   importStore: { right: [file, { ...tab, as: 'member' }], isAsync: true },
   listOpenGroups: { right: [] },
   listGroups: { right: [tab], isAsync: true },
+  watchGroups: { right: [opening] },
   forgetGroup: { right: [id, tab], isAsync: true },
   signOut: { right: [{ id, discard: true, signal }], isAsync: true },
   forgetUnusedGroups: { right: [{ ...tab, days: 90 }], isAsync: true },
