@@ -252,7 +252,7 @@ export function usePredictions(source: unknown, selector?: Selector): ComputedRe
 export function useUsers<State, Command, Result, Value>(
   source: GroupSource<State, Command, Result, Value>,
 ): Refs<UsersView> {
-  return refsOf(hooks.follow(source, usersStore, noUsers), ['me', 'users', 'invites']);
+  return refsOf(hooks.follow(source, usersStore, noUsers), ['me', 'users', 'people', 'invites']);
 }
 
 /**

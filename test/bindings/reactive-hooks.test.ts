@@ -116,7 +116,7 @@ test('Vue renders the initial state on a server, and opens nothing', async () =>
     setup() {
       const group = vue.useGroup<string[]>();
       const state = vue.useReplicated(group, { initial: ['rendered'] });
-      const { users } = vue.useUsers(group);
+      const { people: users } = vue.useUsers(group);
       return () => `${state.value.join()} ${users.value.length}`;
     },
   };
