@@ -135,6 +135,13 @@ export class DeployedProject {
     await expect.poll(isReady, { message: 'the Worker responds', timeout: 120_000 }).toBe(true);
   }
 
+  /** Runs `action` while the site refuses every connection. */
+  async whileDown(action: () => Promise<void>): Promise<void> {
+    await this.stop();
+    await action();
+    await this.#start();
+  }
+
   /** Runs `action` while every request and every open socket of the site hangs. */
   async whileHanging(action: () => Promise<void>): Promise<void> {
     this.#wrangler?.suspend();

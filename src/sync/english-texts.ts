@@ -411,7 +411,7 @@ function englishTexts(noun: string): AllTexts {
     memberChangeWaits: (change) =>
       `${memberChangeCalled(noun, change)} is waiting to be saved. Keep this ${noun} open until it is.`,
     memberChangeFailed: (change, reason) =>
-      `${memberChangeCalled(noun, change)} was not saved. ${reason ?? `The ${noun} was closed, or could not save in time.`}`,
+      `${memberChangeCalled(noun, change)} was not saved. ${reason ?? 'You left the page, or saving took too long.'}`,
     retryMemberChange: 'Try again',
     roleForbids: roleRefusalSentence,
     copyNote: '',

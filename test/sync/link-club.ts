@@ -75,7 +75,7 @@ export class Tab {
 
   get notices(): readonly SyncNotice[] {
     const { notices } = trackerOf(this.group as SomeGroup, {}, this.#environment).getSnapshot();
-    return notices.filter(({ kind }) => kind === 'people');
+    return notices.filter(({ id, kind }) => kind === 'people' || id.startsWith('member-change'));
   }
 
   /** The state and the status line. */

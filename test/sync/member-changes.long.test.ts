@@ -8,7 +8,7 @@ import { LinkClub, type Tab } from './link-club.ts';
 const saved = 'saved: All changes are saved';
 const toReview = 'unsaved: You have 1 unsaved change to review';
 const forever = { timeoutMs: Infinity };
-const interrupted = 'Removing Ben was not saved. The club was closed, or could not save in time. [Try again] [Dismiss]';
+const interrupted = 'Removing Ben was not saved. You left the page, or saving took too long. [Try again] [Dismiss]';
 
 beforeEach(() => void collectWarnings());
 
@@ -119,7 +119,7 @@ test('another tab sees the wait, and then that the page was closed', fullTier, a
   expect(other.words).toContain('Removing a device of Ben is waiting');
   await ann.member.close();
   await club.settle();
-  expect(other.words).toContain('Removing a device of Ben was not saved. The club was closed');
+  expect(other.words).toContain('Removing a device of Ben was not saved. You left the page');
 });
 
 test('a removal that was applied after its page had closed is no failure', async () => {

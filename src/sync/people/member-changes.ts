@@ -74,7 +74,10 @@ export class MemberChanges implements Part {
     const { texts } = this.#context;
     const code = error instanceof RaftError ? error.code : null;
     // The application has withdrawn the call, or its user is out of the group.
-    if (code === 'ABORTED' || code === 'REMOVED') this.#records.delete(record);
+    if (code === 'ABORTED' || code === 'REMOVED') {
+      this.#records.delete(record);
+      return;
+    }
     // The sentence of a timeout describes the connection, and would soon be untrue.
     if (code === 'CLOSED' || code === 'TIMEOUT') return;
     // That of a role's refusal names the owners, whom an erasure could not delete from the record.
@@ -144,17 +147,17 @@ export class MemberChanges implements Part {
     const context = this.#context;
     const { texts } = context;
     return this.#shown().flatMap((record): SyncNotice[] => {
-      const notice = { id: `member-change ${record.id}`, kind: 'people' };
+      const id = `member-change ${record.id}`;
       const change = this.#describe(record);
       if (this.#isWaiting(record)) {
         const isNew = (this.#progress.get(record.id) ?? 'new') === 'new';
-        return isNew ? [] : [{ ...notice, text: texts.memberChangeWaits(change), actions: [] }];
+        return isNew ? [] : [{ id, kind: 'people', text: texts.memberChangeWaits(change), actions: [] }];
       }
       const actions = [
         context.action(texts.retryMemberChange, () => this.#retry(record.operation)),
         context.action(texts.dismiss, () => this.#records.delete(record)),
       ];
-      return [{ ...notice, text: texts.memberChangeFailed(change, record.reason ?? null), actions }];
+      return [{ id, kind: 'error', text: texts.memberChangeFailed(change, record.reason ?? null), actions }];
     });
   }
 
