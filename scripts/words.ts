@@ -20,6 +20,7 @@ const projects: Readonly<Record<string, string>> = {
   'docs/guides/getting-started.md': 'templates/shared',
   'docs/guides/migrations.md': 'examples/board',
   'docs/guides/releases.md': 'examples/board',
+  'docs/guides/several-lists.md': 'templates/shared',
   'docs/guides/vite.md': 'examples/board',
   'docs/upgrading.md': 'templates/shared',
 };
@@ -27,6 +28,7 @@ const projects: Readonly<Record<string, string>> = {
 /** The files that a page tells its reader to create, or to change in a project of an earlier release. */
 const readersFiles: Readonly<Record<string, readonly string[]>> = {
   'docs/guides/determinism.md': ['src/local-zone.ts'],
+  'docs/guides/several-lists.md': ['src/main.ts'],
   'docs/guides/testing.md': ['deployment.config.ts', 'deployment/board.spec.ts'],
   'CHANGELOG.md': ['src/lost-work.tsx'],
 };

@@ -188,6 +188,7 @@ test('JavaScript, HTML and framework code blocks appear only on the pages that b
     './README.md',
     'docs/guides/rooms.md',
     'docs/guides/routing.md',
+    'docs/guides/several-lists.md', // run by several-lists.spec.ts
     'docs/guides/tutorial.md',
     'docs/guides/vite.md',
     'docs/guides/vue-and-svelte.md',
