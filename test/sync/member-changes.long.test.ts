@@ -184,3 +184,13 @@ test('`users.people` lacks the server, whatever its role', async () => {
   await club.cluster.wait(users.setRole(server.id, 'owner'));
   expect(roles(ann)).toEqual(['Ann owner', 'Ben editor']);
 });
+
+test('the end of a replaced personal link is left to the notices about links', fullTier, async () => {
+  const ann = (await LinkClub.open({ members: 1 })).tab(0);
+  const written = vi.spyOn(ann.browser.stored, 'set');
+  await ann.saveLink();
+  await ann.saveLink('Replace my link');
+  const keys = written.mock.calls.map(([key]) => key.split('.')[1]);
+  expect(keys).toContain('reminders');
+  expect(keys).not.toContain('members');
+});
