@@ -217,7 +217,7 @@ test('virtual time starts at the date that the guide to several lists names', as
     apply: (_state: number, _command: null) => ({ state: 0, result: Date.now() }),
   });
   const cluster = await openCluster({ machine, members: 1 });
-  const elapsedMs = (await cluster.members[0].propose(null)) - Date.parse('2023-11-14T22:13:20Z');
+  const elapsedMs = ((await cluster.members[0]?.propose(null)) ?? NaN) - Date.parse('2023-11-14T22:13:20Z');
   await cluster.close();
   expect(elapsedMs).toBeGreaterThanOrEqual(0);
   expect(elapsedMs).toBeLessThan(5000);
