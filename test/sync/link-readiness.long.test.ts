@@ -312,9 +312,9 @@ describe('a user whose link has ended', () => {
   });
 });
 
-describe('the option offerLinks', () => {
+describe('the offer of a link', () => {
   test('asks a user once, after the group has accepted a change of hers', async () => {
-    const club = await LinkClub.open({ sync: { offerLinks: true } });
+    const club = await LinkClub.open();
     const [ben, cy] = [club.tab(1), club.tab(2)];
     ben.group.presence.set({ name: 'Ben' });
     await expect(ben.member.propose('first')).rejects.toThrow('taken');
@@ -337,13 +337,16 @@ describe('the option offerLinks', () => {
     }
   });
 
-  test('is off by default, works without `people`, and spares a user who has a link', async () => {
-    const club = await LinkClub.open();
-    const [ben, cy] = [club.tab(1), club.tab(2)];
-    await ben.member.propose('second');
+  test.each([{ offerLinks: false }, { people: false }])('is off with %o', async (sync) => {
+    const club = await LinkClub.open({ sync });
+    await club.tab(1).member.propose('second');
     await club.settle();
-    expect(ben.words).toBe('');
+    expect(club.tab(1).words).toBe('');
+  });
 
+  test('can be had without `people`, and spares a user who has a link', async () => {
+    const club = await LinkClub.open({ sync: { people: false } });
+    const [ben, cy] = [club.tab(1), club.tab(2)];
     const deviceLink = await club.cluster.wait(ben.group.users.linkDevice());
     for (const tab of [ben, cy]) tab.options = { people: false, offerLinks: true };
     await cy.returnBy(deviceLink);

@@ -59,6 +59,11 @@ export class PeopleNotices implements Part {
     context.signal.addEventListener('abort', stopReviews);
   }
 
+  get #offersLinks(): boolean {
+    const { people = true, offerLinks = people } = this.#context.options;
+    return offerLinks;
+  }
+
   reconcile(): void {
     this.#links.reconcile();
     this.#browsers.reconcile();
@@ -69,7 +74,7 @@ export class PeopleNotices implements Part {
   /** Records that the group has accepted a command of this tab, whoever has proposed it. */
   #awaitContribution(): void {
     const context = this.#context;
-    if (context.options.offerLinks !== true || this.#reminders.read().hasContributed === true) return;
+    if (!this.#offersLinks || this.#reminders.read().hasContributed === true) return;
     const { proposing, replica } = context.group.control;
     for (const proposal of this.#newIn(replica().member.proposals)) {
       // Reading `settled` of a pending command would mark its failure as observed by the application.
@@ -85,8 +90,8 @@ export class PeopleNotices implements Part {
   }
 
   notices(): SyncNotice[] {
-    const { people = true, offerLinks } = this.#context.options;
-    const facts = people || offerLinks === true ? this.#people.ownerFacts() : null;
+    const { people = true } = this.#context.options;
+    const facts = people || this.#offersLinks ? this.#people.ownerFacts() : null;
     if (facts === null) return [];
     const links = this.#isPanelShown ? [] : this.#aboutLinks(facts, this.#saving.reminder(this.#remindsAs(facts)));
     return [...(people ? [...this.#takeOver(facts), ...this.#browsers.notices()] : []), ...links];
@@ -109,9 +114,9 @@ export class PeopleNotices implements Part {
   }
 
   #remindsAs({ owners }: OwnerFacts): 'only-owner' | 'contributor' | null {
-    const { group, options } = this.#context;
+    const { group } = this.#context;
     if (owners.length !== 1 || owners[0] !== group.me?.id) {
-      return options.offerLinks === true && this.#reminders.read().hasContributed === true ? 'contributor' : null;
+      return this.#offersLinks && this.#reminders.read().hasContributed === true ? 'contributor' : null;
     }
     // Unlike the log, the state also tells after a snapshot.
     const { initial } = group.control.replica().member.components.machine.definition;

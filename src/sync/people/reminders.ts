@@ -14,9 +14,9 @@ interface Answers {
   readonly listed?: unknown;
   /** The last news about an ended or unfinished link that she has dismissed. */
   readonly told?: unknown;
-  /** Whether she has saved a change in this browser. Only the option `offerLinks` records that. */
+  /** Whether she has saved a change in this browser. It is not recorded with `offerLinks: false`. */
   readonly hasContributed?: unknown;
-  /** Whether she has declined the offer of that option. */
+  /** Whether she has declined the offer of a link. */
   readonly isDeclined?: unknown;
   /** Whether the notice about her other browsers is `due`, or she has been `told`. */
   readonly browsers?: unknown;
