@@ -1,28 +1,20 @@
 /** The default view of a `SyncStatus`: a section for each kind of notice. `showSyncStatus` and the bindings feed it. */
 import { validator } from '../../arguments.ts';
 import { shortListLength } from '../notice-cache.ts';
-import type { SyncStatus } from '../types.ts';
+import type { SyncNotice, SyncStatus } from '../types.ts';
 import { button, element, KeyedViews, setAttribute, withChildren, withText } from './elements.ts';
 import { noticeKey, NoticeView } from './notice-view.ts';
+
+/** The sections that the stylesheet keeps on the screen. They share one element, so that none can cover another. */
+const pinnedKinds = ['status', 'error', 'size', 'refused', 'draft'];
 
 /**
  * These sections exist while they are empty, because screen readers ignore a live region that arrives with its text.
  */
-const knownKinds = [
-  'status',
-  'error',
-  'unstored',
-  'address',
-  'update',
-  'size',
-  'clock',
-  'waiting',
-  'lost',
-  'refused',
-  'draft',
-  'result',
-  'people',
-];
+const knownKinds = [...pinnedKinds, 'unstored', 'address', 'update', 'clock', 'waiting', 'lost', 'result', 'people'];
+
+/** Whoever has opened a link must see that it was not used, before she writes as somebody else. */
+const isAboutOpenedLink = ({ id }: SyncNotice): boolean => id.startsWith('unused-link');
 
 const showMoreStep = 20;
 
@@ -71,6 +63,8 @@ export class StatusView {
   readonly #removal = new AbortController();
   readonly removed: AbortSignal = this.#removal.signal;
   readonly #sections = new KeyedViews(String, (kind: string) => new SectionView(kind, () => this.#renderAgain()));
+  readonly #pinned = element('div', { 'data-part': 'pinned' });
+  readonly #others = element('div', { 'data-part': 'others' });
   #status: SyncStatus | undefined;
 
   /** @throws RaftError INVALID_ARGUMENT unless `target` is an element */
@@ -88,7 +82,10 @@ export class StatusView {
     const focused = this.#focusedSection();
     const kinds = new Set([...knownKinds, ...status.notices.map(({ kind, list }) => list?.kind ?? kind)]);
     const sections = this.#sections.map([...kinds], (view) => view.render(status));
-    withChildren(root, sections);
+    const pinned = new Set([...pinnedKinds, ...status.notices.filter(isAboutOpenedLink).map(({ kind }) => kind)]);
+    const isPinned = (section: Element): boolean => pinned.has(section.getAttribute('data-kind') ?? '');
+    const others = sections.filter((section) => !isPinned(section));
+    withChildren(root, [withChildren(this.#pinned, sections.filter(isPinned)), withChildren(this.#others, others)]);
     root.classList.toggle('flotilla-sync', true);
     setAttribute(root, 'data-state', status.state);
     if (focused === undefined || this.#focusedSection() !== undefined) return;
@@ -103,7 +100,7 @@ export class StatusView {
 
   #focusedSection(): Element | undefined {
     const { activeElement = null } = this.root.getRootNode() as Partial<Document>;
-    return [...this.root.children].find((section) => section.contains(activeElement));
+    return [...this.#pinned.children, ...this.#others.children].find((section) => section.contains(activeElement));
   }
 
   remove(): void {
