@@ -1,15 +1,16 @@
-/** The stylesheets of created projects keep refusals on the screen of a scrolled phone. */
+/** The default stylesheet, alone and with those of created projects, keeps the status and refusals on the screen of a scrolled phone. */
 import { readFileSync } from 'node:fs';
 import { at } from '../scripts/shared/pages.ts';
 import { expect, test } from './fixtures.ts';
 import { lost, missing, notice, type PlainStatus, refused, statusOf } from './sync-notices.ts';
 
-const styleElement = /(?<=<style>).*(?=<\/style>)/s;
-const stylesheets = {
-  'templates/shared/src/style.css': /:root.*/s,
-  'examples/board/src/style.css': /.*/s,
-  'examples/auction/src/app.html': styleElement,
-};
+/** Each application's stylesheet, and the class of its `main`. The seats example shows its notices last. */
+const applications = [
+  [null, 'page'],
+  ['templates/shared/src/style.css', 'page'],
+  ['examples/board/src/style.css', 'board'],
+  ['examples/seats/src/style.css', 'event'],
+] as const;
 
 /** Runs in the page. Whether an element is on the screen, and nothing covers its middle. */
 function isSeen(element: Element): boolean {
@@ -18,29 +19,46 @@ function isSeen(element: Element): boolean {
 }
 
 /** Runs in the page. */
-function addLongForm(): void {
-  const main = document.querySelector('main');
-  main?.classList.add('board');
+function addLongForm(name: string): void {
+  const form = document.createElement('div');
+  form.className = 'pages';
   for (let row = 0; row < 100; row++) {
-    main?.appendChild(document.createElement('p')).append(document.createElement('input'));
+    form.appendChild(document.createElement('p')).append(document.createElement('input'));
   }
+  document.querySelector('main')?.classList.add(name);
+  document.querySelector('main')?.append(form);
 }
 
 test.use({ viewport: { width: 375, height: 700 }, bypassCSP: true });
 
-for (const [file, pattern] of Object.entries(stylesheets)) {
-  test(`${file} shows refusals on a scrolled page, clear of the focused field @long`, async ({ page, harness }) => {
+for (const [file, name] of applications) {
+  test(`${file ?? 'sync-status.css'} shows what is unsaved on a scrolled page, clear of the focus @long`, async ({
+    page,
+    harness,
+  }) => {
     const set = (status: PlainStatus) => page.evaluate((given) => syncView.set(given), status);
     const expectSeen = (selector: string) => expect.poll(() => page.locator(selector).evaluate(isSeen)).toBe(true);
     await page.goto(`${harness}sync-view.html`);
-    await page.addStyleTag({ content: pattern.exec(readFileSync(at(file), 'utf8'))?.[0] ?? '' });
-    await page.evaluate(addLongForm);
+    if (file) await page.addStyleTag({ content: readFileSync(at(file), 'utf8').replace(/^@import.*/m, '') });
+    await page.evaluate(addLongForm, name);
+    const offer = { ...notice('people', 'The link is for Ann.', { label: 'Switch' }), id: 'unused-link 1' };
+    await set(statusOf('saved', notice('status', 'All changes are saved'), offer));
+    await expectSeen('text="Switch"');
+    await page.screenshot({ path: test.info().outputPath('offer.png') });
+
     await page.getByRole('textbox').nth(70).focus();
+
+    const saving = notice('status', 'Saving…');
+    await set(statusOf('unsaved', saving, notice('people', 'Save a personal link.')));
+    await expectSeen('[role=status]');
+    await expect(page.getByText('Save a personal link.')).not.toBeInViewport();
+    await page.screenshot({ path: test.info().outputPath('saving.png') });
 
     const many = [missing, lost, ...Array.from({ length: 30 }, (_, index) => refused(`Guest ${index}`))];
     await set(statusOf('problem', ...many));
     await expectSeen('text="Guest 0"');
     await set(statusOf('problem', ...many, notice('error', 'Enter a name.', { label: 'OK' })));
+    await expectSeen('[role=status]');
     await expectSeen('text="Enter a name."');
     await expectSeen('text="Guest 0"');
     await page.screenshot({ path: test.info().outputPath('scrolled.png') });
