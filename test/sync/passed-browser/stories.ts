@@ -144,6 +144,23 @@ export const stories: Readonly<Record<string, (site: Site, build: Build) => Prom
     assert.equal(typedIn(tab), note);
   },
 
+  async 'a switch by personal link tells its user of her lost browser'(site, build) {
+    const { ben, cy } = await meet(site, build);
+    const link = await linkOf(ben);
+    const bensId = idOf(ben);
+    await cy.close();
+    await ben.close();
+    const tab = await site.visit(cy.browser, link);
+    const actions = tab.sync.getSnapshot().notices.flatMap((notice) => notice.actions);
+    const accept = actions.find(({ label }) => label.startsWith('Use this browser')) ?? assert.fail('no offer');
+    await tab.run(({ trackSync }) => trackSync(tab.group, { reopen: () => undefined }));
+    assert.equal(await tab.run(() => accept.run()), undefined);
+    await tab.close();
+    const next = await site.visit(cy.browser, tab.group.invite);
+    assert.equal(idOf(next), bensId);
+    assert.match(JSON.stringify(next.sync.getSnapshot().notices), /Another browser of yours still has access/);
+  },
+
   async 'a released page lists her kept change, and does not delete it'(site, build) {
     const { ann, cy, invite } = await meet(site, build);
     cy.browser.computer.offlineUntil = site.scheduler.now + 5000;
