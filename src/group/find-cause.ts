@@ -10,7 +10,7 @@ import { isLogOnly } from '../machine/log/log-command.ts';
 import { isDailyLimit, isRefusal } from './cause-sentences.ts';
 import type { Cause, Connectivity } from './cause.ts';
 import type { GroupFacts } from './group-facts.ts';
-import type { SomeReplica } from './replica.ts';
+import type { AbsentMember, SomeReplica } from './replica.ts';
 
 /** Returns whether a problem concerns only the direct links between pages. */
 export const isDirectLinkProblem = (problem: Connectivity['problem']): boolean =>
@@ -137,7 +137,7 @@ export function groupCause(
  * @param unreachable the `peers-unreachable` cause, if it holds
  */
 function missingVoterCause(
-  { lastSeen, record, member: { configuration, isElectionBlocked } }: CauseReplica,
+  { lastSeen, record, fewestVoters, member: { configuration, isElectionBlocked } }: CauseReplica,
   { member, absent, signaling }: GroupFacts,
   unreachable: Cause | undefined,
   serverProblem: string | null | undefined,
@@ -158,16 +158,23 @@ function missingVoterCause(
     const needsQuorum = !isLocalOnly && record?.keys !== undefined;
     return { kind: 'no-members-online', isLocalOnly, ...(needsQuorum && { needsQuorum }) };
   }
+  const absentWriters = absent.filter(({ id }) => !configuration.readers.includes(id));
+  // The autopilot hands the votes of those who leave to those who stay, and a tab that was away has not seen that.
+  const noQuorum = (awaited: readonly AbsentMember[], needed: number): Cause => {
+    const mayHaveShrunk = needed < awaited.length && (isElectionBlocked || (fewestVoters ?? Infinity) < voters.length);
+    const mayHaveMoved = fewestVoters !== undefined && absentWriters.some((writer) => !awaited.includes(writer));
+    const isUncertain = needed <= awaited.length && (mayHaveShrunk || mayHaveMoved);
+    return { kind: 'no-quorum', missing: awaited, needed, ...(isUncertain && { isUncertain }) };
+  };
   if (isElectionBlocked) {
     // The configuration is probably outdated. If none of its voters is absent, a learner may have become one.
-    const awaited = missing.length > 0 ? missing : absent.filter(({ id }) => !configuration.readers.includes(id));
-    return { kind: 'no-quorum', missing: awaited, needed: 1 };
+    return noQuorum(missing.length > 0 ? missing : absentWriters, 1);
   }
   const isOnline = (voter: NodeId): boolean => member.members.some(({ id, connected }) => id === voter && connected);
   // A voter that has signed out is neither online nor missing (V11).
   const isPossible = isQuorum(configuration, (voter) => isOnline(voter) || missing.some(({ id }) => id === voter));
   // The other of two voters may have led, and can then continue alone (W6).
-  if (!isPossible && isPair(configuration) && missing.length > 0) return { kind: 'no-quorum', missing, needed: 1 };
+  if (!isPossible && isPair(configuration) && missing.length > 0) return noQuorum(missing, 1);
   const needed = Math.max(quorumShortfall(configuration, isOnline), isPossible ? 0 : missing.length + 1);
-  return { kind: 'no-quorum', missing, needed };
+  return noQuorum(missing, needed);
 }

@@ -62,6 +62,8 @@ export interface Replica<State, Command, Result> {
   readonly isReadOnly: boolean;
   /** Whether this tab declines a vote, through the `guest` option. */
   readonly isGuest?: boolean;
+  /** The fewest voters that the autopilot leaves, by this tab's options; undefined without an autopilot. */
+  readonly fewestVoters?: number | undefined;
   /** `keys` is set in a group with access control, and `account` if this browser has joined with one. */
   readonly record?: { readonly keys?: object; readonly account?: unknown };
   readonly traffic: { read(): TrafficMetrics };

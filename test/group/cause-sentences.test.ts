@@ -74,6 +74,7 @@ const table: { readonly [Of in Kind]: readonly Row<Of>[] } = {
     [{ isLocalOnly: true }, 'invite', 'another tab'],
     [{ isLocalOnly: false }, 'nothing'],
     [{ isLocalOnly: false, needsQuorum: true }, 'nothing', 'enough'],
+    [{ isLocalOnly: false, needsQuorum: true, isUnknownLink: true }, 'invite', 'do not know this personal link'],
   ],
   loading: [
     [{ progress: null }, 'nothing'],
@@ -86,6 +87,9 @@ const table: { readonly [Of in Kind]: readonly Row<Of>[] } = {
     [{ missing: ['Ann', 'Ben'].map(absent), needed: 2 }, 'nothing', 'for Ann and Ben to'],
     [{ missing: ['Ann', null, null].map(absent), needed: 2 }, 'nothing', 'for any 2 of Ann and 2 others to'],
     [{ missing: [null, null, null].map(absent), needed: 2 }, 'nothing', 'for 2 more people to'],
+    [{ missing: [absent('Ann')], needed: 1, isUncertain: true }, 'nothing', 'or in the browser that used it last'],
+    [{ missing: ['Ann', 'Ben'].map(absent), needed: 1, isUncertain: true }, 'nothing', 'for Ann and Ben to'],
+    [{ missing: [null, null].map(absent), needed: 1, isUncertain: true }, 'nothing', 'the last to leave'],
   ],
   'version-mismatch': [
     [{ reason: 'page-outdated' }, 'nothing', 'this page needs an update'],

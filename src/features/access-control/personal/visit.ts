@@ -5,6 +5,8 @@
  */
 import { RaftError } from '../../../errors.ts';
 import { aborted, throwIfAborted } from '../../../group/calls.ts';
+import { describeCause } from '../../../group/cause-sentences.ts';
+import type { Cause } from '../../../group/cause.ts';
 import { whyWaiting } from '../../../group/status.ts';
 import type { FeatureContext, VisitRequest } from '../../../host/feature-context.ts';
 import { identityIn, platformAs } from '../../../host/group-identity.ts';
@@ -49,12 +51,34 @@ async function visitPlatform({ host, invite, personalKey }: VisitRequest): Promi
   };
 }
 
-/** Returns the function that ends the reports. */
-function reportWaiting({ group }: FeatureContext, { waiting }: VisitRequest['call']): () => void {
-  const notify = waiting && notifyOnChange(waiting);
-  const report = (): void => notify?.(...whyWaiting(group.status()));
+/** How long a member that has greeted the visit may take to connect. A failing connection has its own cause by then. */
+const admissionMs = 12_000;
+const recheckMs = 1000;
+
+const unknownLink: Cause = { kind: 'no-members-online', isLocalOnly: false, needsQuorum: true, isUnknownLink: true };
+
+/**
+ * Returns the function that ends the reports. A member without a quorum neither admits nor denies a link that its table
+ * lacks (P13). It only greets the visit, and no event tells that it then stays silent.
+ */
+function reportWaiting({ group, attachment, platform }: FeatureContext, { waiting }: VisitRequest['call']): () => void {
+  if (waiting === undefined) return () => undefined;
+  const { clock } = platform;
+  const notify = notifyOnChange(waiting);
+  let ignoredSince: number | null = null;
+  const report = (): void => {
+    const [why, cause] = whyWaiting(group.status());
+    const lacksPeer = cause.kind === 'no-members-online' || (cause.kind === 'connecting' && cause.to === 'peers');
+    const isIgnored = lacksPeer && why.present === 1 && attachment.hasUnlinkedPeer?.() === true;
+    ignoredSince = isIgnored ? (ignoredSince ?? clock.now()) : null;
+    if (ignoredSince === null || clock.now() - ignoredSince < admissionMs) notify(why, cause);
+    else notify({ ...why, reason: describeCause(unknownLink, 0) }, unknownLink);
+  };
   report();
-  return group.control.observables.status.on(report);
+  const stops = [group.control.observables.status.on(report), clock.every(recheckMs, report)];
+  return () => {
+    for (const stop of stops) stop();
+  };
 }
 
 async function visitOnce(init: VisitRequest, questions: LinkQuestions, findParts: FindParts): Promise<void> {

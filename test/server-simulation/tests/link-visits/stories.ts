@@ -312,6 +312,28 @@ export const storiesWithoutServer: Stories = {
     assert.equal(page.group.state.early, page.me.id);
   },
 
+  async 'a link that the online members do not know says so'(club) {
+    const ann = await club.found();
+    const { invite } = ann.group;
+    const earlier = await club.join(invite);
+    await club.leave(earlier);
+    const { link } = await ann.createLink();
+    await club.leave(ann);
+    // The ids decide which side of a pair makes the offer, and the two sides wait differently.
+    const reasons = ['', '', '', ''];
+    const openings = reasons.map((_, i) => club.join(link, { waiting: ({ reason }) => void (reasons[i] = reason) }));
+    const countTold = (): number => reasons.filter((text) => text.includes('do not know this personal link')).length;
+    await club.scheduler.sleep(30_000);
+    assert.equal(countTold(), 0);
+    const ben = await new Page(earlier.browser).join(invite);
+    await club.until(() => countTold() === reasons.length);
+    await club.leave(ben);
+    assert.equal(countTold(), 0);
+    await new Page(ann.browser).join(invite);
+    await club.until(() => reasons.every((text) => !text.startsWith('joining')));
+    assert.equal(await (await Promise.any(openings)).write('a'), ann.me.id);
+  },
+
   async 'a declined recovery waits for the quorum'(club) {
     const { ann, link, invite } = await withoutQuorum(club);
     const kinds: string[] = [];
