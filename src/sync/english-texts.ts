@@ -192,6 +192,8 @@ function englishTexts(noun: string): AllTexts {
     cannotUndo: 'This change cannot be undone. Check whether it was saved, and change it back yourself.',
     undoWaits: 'your last undo or redo has to wait, so keep this page open',
     waits: 'Will be saved when the update is complete.',
+    waitsFor: ({ userMessage }) => userMessage,
+    interrupted: 'The page was closed or interrupted before this could be saved.',
     outdated: 'This needs another version of the app.',
     erased: `The history of this ${noun} was erased, and with it your earlier unsaved changes. Enter them again if you still need them.`,
     unstored: 'This browser could not store your unsaved text, so copy it now:',
@@ -295,6 +297,10 @@ function englishTexts(noun: string): AllTexts {
       'You get the access that you have there, which may be less than here. If you were removed from it, or never joined it, you need an invite link.',
       'Join',
     ],
+    joinRevivesLink:
+      'A personal link that has ended here can work again in their version. Whoever has it can act as its user, until that user replaces it again.',
+    joinRestoresAccess: (names) =>
+      `Their version lacks removals or changes of role that were made here. If you join, ${new Intl.ListFormat('en').format(names.map(memberCalled))} can have the earlier access again, until an owner takes it away there too.`,
     joinWaits: `Waiting to join the other version of this ${noun}: somebody who has it must be online`,
     joinNeedsInvite: `The other version of this ${noun} does not let you in: ask somebody who has it for a new invite link, and open that here`,
     cancelJoin: 'Cancel joining',
@@ -342,6 +348,7 @@ function englishTexts(noun: string): AllTexts {
     putInForce: (kinds) =>
       `${kinds.map((kind) => stillWorks[kind]).join(' ')} Only this browser knows of your change. To put it in force, have the ${noun} open while another device that can make changes is online.`,
     endedLinkUsed: `Your old personal link has been used, although you had ended it. Somebody has continued a separate version of this ${noun} as you, from a device that did not know yet. If that was not you, tell the other members.`,
+    linkRevived: `A personal link that you had ended works again, because this version of the ${noun} lacks that change. Whoever has it can act as you. Replace your link to end it again.`,
     createLink: 'Create my link',
     replaceLink: (isOwner) => [
       'Replace my link',
