@@ -116,6 +116,8 @@ export interface RestrictionEntry {
 export interface RestrictionFacts {
   /** Returns her last restriction of a kind. Null if it precedes this browser, or the snapshot of this tab. */
   last(kind: RestrictionKind): RestrictionEntry | null;
+  /** Returns the entry that has ended a link or removed a browser; null if the table has none. */
+  endOf(device: HostId): RestrictionEntry | null;
   /** Returns whether the group's log still has an entry, which a recovery can drop. */
   isInLog(entry: RestrictionEntry): boolean;
   /** Returns whether the other devices can learn of an entry without this browser. */

@@ -14,6 +14,13 @@ export interface Split {
   readonly isSurvivor: boolean;
 }
 
+/** The restrictions of this side of a split that would not hold on the other. @internal */
+export interface UndoneRestrictions {
+  readonly hasEndedLink: boolean;
+  /** The users who were removed or demoted, or have had a browser removed. */
+  readonly names: readonly string[];
+}
+
 /**
  * See `Group.yieldState`. `possible`: the user can give up this side. `waiting`: she has, and the other side has not
  * admitted this browser yet. `needs-invite`: it has refused to, so she must open an invite of that side.

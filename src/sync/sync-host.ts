@@ -65,6 +65,7 @@ export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHo
     isOwnSite: () => isOwnSite(local, environment.siteHost),
     isPrimary: () => local.replicas.isPrimary(),
     mayRecover: () => mayRecover(local),
+    undoneByYield: () => local.features.find((feature) => feature.undoneByYield)?.undoneByYield?.() ?? null,
     receiptStop() {
       const { member } = replica();
       return member.isStoppedByReceipt ? { mayOverrule: member.components.receipts.mayOverrule } : null;

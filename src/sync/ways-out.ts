@@ -141,6 +141,17 @@ export async function copyState(context: SyncContext): Promise<void> {
   await context.options.copy?.(context.state());
 }
 
+/** Adds what joining would undo to a question, after its first paragraph. */
+function withUndone({ host, texts }: SyncContext, question: SyncQuestion): SyncQuestion {
+  const { hasEndedLink = false, names = [] } = host.undoneByYield() ?? {};
+  const warnings = [
+    ...(hasEndedLink ? [texts.joinRevivesLink] : []),
+    ...(names.length > 0 ? [texts.joinRestoresAccess(names)] : []),
+  ];
+  const paragraphs = question.slice(1, -1).toSpliced(1, 0, ...warnings);
+  return [question[0], ...paragraphs, question.at(-1) ?? ''];
+}
+
 export function waysOut(context: SyncContext, updates: Updates): NoticeAction[] {
   const { group, host, texts } = context;
   const actions: NoticeAction[] = [];
@@ -152,9 +163,11 @@ export function waysOut(context: SyncContext, updates: Updates): NoticeAction[] 
     actions.push(context.action(texts.dismiss, () => dismiss(context)));
   }
   if (group.split?.isSurvivor === false) {
-    actions.push(context.action(texts.join, () => group.yieldToSurvivor().then(reopen), 'primary'));
+    actions.push(
+      context.action(withUndone(context, texts.join), () => group.yieldToSurvivor().then(reopen), 'primary'),
+    );
   } else if (hasSplitNotice(context) && group.yieldState === 'possible') {
-    actions.push(context.action(texts.joinOther, () => group.yieldSide().then(reopen)));
+    actions.push(context.action(withUndone(context, texts.joinOther), () => group.yieldSide().then(reopen)));
   }
   if (group.status().cause?.kind === 'earlier-change') {
     actions.push(context.action(texts.sendAnyway, () => group.sendAnyway()));

@@ -84,6 +84,11 @@ export class Tab {
     return `${state}: ${notices.find(({ kind }) => kind === 'status')?.text}`;
   }
 
+  get lineActions(): readonly NoticeAction[] {
+    const { notices } = trackerOf(this.group as SomeGroup, {}, this.#environment).getSnapshot();
+    return notices.find(({ kind }) => kind === 'status')?.actions ?? [];
+  }
+
   /** What the sync status says unasked. */
   get words(): string {
     return wordsOf(this.notices);

@@ -90,6 +90,39 @@ test('P57 its user is told once that the old link has recovered the group', full
   expect(ann.words).not.toContain('has been used');
 });
 
+test('P57 joining a side that lacks her restrictions says so first, and until the link has ended again', async () => {
+  const club = await LinkClub.open({ members: 4, sync: { reopen: () => undefined } });
+  const [ann, ben, cy, thief] = [club.tab(0), club.tab(1), club.tab(2), club.tab(3)];
+  cy.group.presence.set({ name: 'Cy' });
+  const { user } = cy;
+  const oldLink = await ann.saveLink();
+  await closeInTurn(club, thief, cy, ben);
+  await ann.saveLink('Replace my link');
+  await club.cluster.wait(ann.group.users.remove(user));
+  await closeInTurn(club, ann);
+  await load(club, ben);
+  await thief.returnBy(oldLink);
+  await club.settle();
+  await load(club, ben);
+  await load(club, ann);
+  await club.cluster.advance(30_000);
+
+  const join = ann.lineActions.find(({ label }) => label === 'Join their version');
+  expect(join?.confirm?.paragraphs.join(' ')).toMatch(/link that has ended here can work again.*If you join, Cy can/);
+  expect(ben.lineActions.flatMap(({ confirm }) => confirm?.paragraphs).join()).not.toMatch(/work again|earlier access/);
+  expect(ann.words).not.toContain('works again');
+  await ann.press('OK');
+  await club.cluster.wait(join?.run() ?? expect.fail());
+  for (let count = 0; count < 2; count++) await load(club, ann);
+  expect(ann.group.users.list.map(({ name }) => name)).toContain('Cy');
+  for (const words of [ann.words, ann.panel]) expect(words).toMatch(/had ended works again.*\[Replace my link\]$/m);
+
+  await ann.saveLink('Replace my link');
+  await load(club, ann);
+  expect(ann.words).not.toContain('works again');
+  expect(ann.panel).toContain('is ready');
+});
+
 type Restrict = (ann: Tab, cy: { user: string }) => Promise<unknown>;
 
 const restrictions: readonly (readonly [string, Restrict])[] = [

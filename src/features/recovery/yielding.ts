@@ -15,7 +15,7 @@
 import { membersOf, votersOf } from '../../core/configuration.ts';
 import type { NodeId } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
-import type { YieldState } from '../../group/split.ts';
+import type { UndoneRestrictions, YieldState } from '../../group/split.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
@@ -65,6 +65,13 @@ export class Yielding implements GroupFeature {
     const pending = this.#pending;
     if (pending !== null) return pending.step === 'refused' ? 'needs-invite' : 'waiting';
     return this.#choice.target() === null ? null : 'possible';
+  }
+
+  undoneByYield(): UndoneRestrictions | null {
+    const target = this.#choice.target();
+    const { current } = this.#sides;
+    if (target === null || isSame(current, target.to)) return null;
+    return this.#watch?.recovery.undoneBy(forkOf(current, target.to), this.#choice.keepsRestrictions(target)) ?? null;
   }
 
   get #pending(): PendingYield | null {

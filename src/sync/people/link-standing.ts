@@ -6,19 +6,29 @@ import type { People, PersonalLinkEntry } from '../../group/personal-links.ts';
 import { type HostId, isHostId } from '../../ids.ts';
 import type { SyncContext } from '../context.ts';
 import type { Reminders } from './reminders.ts';
+import type { Restrictions } from './restrictions.ts';
 
 const retryMs = 1000;
 
 /**
  * - `none`: the group lists no link of this user, and this browser knows of none.
  * - `ended`: the link that this browser remembers is not listed.
+ * - `revived`: a link that she has ended is listed again.
  * - `unfinished`: a creation has stopped halfway. She has two links, or one that this browser has never shown.
  * - `unconfirmed`: she has not said in this browser that she has it. The page may have crashed while showing it.
  * - `unreplicated`: she has saved it, but its entry would be lost with this browser.
  * - `unchecked`: this page is not up to date, or is about to learn more.
  * - `ready`: she has saved it, and it admits her through another member.
  */
-export type Stage = 'none' | 'ended' | 'unfinished' | 'unconfirmed' | 'unreplicated' | 'unchecked' | 'ready';
+export type Stage =
+  | 'none'
+  | 'ended'
+  | 'revived'
+  | 'unfinished'
+  | 'unconfirmed'
+  | 'unreplicated'
+  | 'unchecked'
+  | 'ready';
 
 export interface Standing {
   readonly stage: Stage;
@@ -30,6 +40,7 @@ export class LinkStanding {
   readonly #context: SyncContext;
   readonly #people: People;
   readonly #reminders: Reminders;
+  readonly #restrictions: Restrictions;
   /** Set by a barrier, until the quorum is lost. */
   #hasCaughtUp = false;
   /** What `#remembered` was when the last barrier began. If the group lacks that link now, it has ended. */
@@ -37,7 +48,8 @@ export class LinkStanding {
   #isChecking = false;
   #recorded: HostId | undefined;
 
-  constructor(context: SyncContext, people: People, reminders: Reminders) {
+  constructor(context: SyncContext, people: People, reminders: Reminders, restrictions: Restrictions) {
+    this.#restrictions = restrictions;
     this.#context = context;
     this.#people = people;
     this.#reminders = reminders;
@@ -85,6 +97,8 @@ export class LinkStanding {
 
   get current(): Standing {
     const { own } = this;
+    const revived = own.find((link) => this.#restrictions.hasLostEndOf(link.device));
+    if (revived !== undefined) return { stage: 'revived', device: revived.device };
     const saved = this.#saved;
     const device = this.#missingShown ?? saved?.device ?? this.#remembered;
     const newest = own.at(-1)?.device;

@@ -46,7 +46,7 @@ export class PeopleNotices implements Part {
     this.#invites = new InviteNotices(context, reminders);
     this.members = new MemberChanges(context, people.calls, this.#invites);
     this.#reminders = reminders;
-    this.#links = new LinkStanding(context, people, reminders);
+    this.#links = new LinkStanding(context, people, reminders, restrictions);
     this.#saving = new LinkSaving(context, people, reminders, this.#links, this.#invites);
     this.#browsers = new OtherBrowsers(context, people, reminders, this.#links, this.#invites);
     onPending(context, () => this.#awaitContribution());

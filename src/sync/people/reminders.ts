@@ -28,6 +28,8 @@ interface Answers {
   readonly restrictions?: unknown;
   /** The ids of her last links. The group does not record whose an ended link was. */
   readonly ownLinks?: unknown;
+  /** The entries that have ended her last links. A recovery can drop them. */
+  readonly linkEnds?: unknown;
   /** The ended link of hers that somebody has used. */
   readonly usedLink?: unknown;
 }

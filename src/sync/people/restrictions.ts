@@ -1,6 +1,7 @@
-/** Tells a user that what she has ended is not in force yet (P57), and that a link which she has ended was used. */
+/** Tells a user that what she has ended is not in force yet (P57), and that an ended link was used or is back. */
 import type { People, RestrictionEntry } from '../../group/personal-links.ts';
 import type { RestrictionKind } from '../../group/users.ts';
+import { type HostId, isHostId } from '../../ids.ts';
 import type { Part, SyncContext } from '../context.ts';
 import type { SyncNotice } from '../types.ts';
 import { Reminders } from './reminders.ts';
@@ -13,12 +14,19 @@ interface Restriction extends RestrictionEntry {
   readonly isInForce: boolean;
 }
 
-function isRestriction(value: unknown): value is Restriction {
-  const { index, recovery, isInForce } = Object(value) as Record<string, unknown>;
-  return (
-    typeof index === 'number' && (recovery === null || typeof recovery === 'string') && typeof isInForce === 'boolean'
-  );
+interface LinkEnd extends RestrictionEntry {
+  readonly link: unknown;
 }
+
+function isEntry(value: unknown): value is RestrictionEntry {
+  const { index, recovery } = Object(value) as Record<string, unknown>;
+  return typeof index === 'number' && (recovery === null || typeof recovery === 'string');
+}
+
+const isRestriction = (value: unknown): value is Restriction =>
+  isEntry(value) && 'isInForce' in value && typeof value.isInForce === 'boolean';
+
+const isLinkEnd = (value: unknown): value is LinkEnd => isEntry(value) && 'link' in value;
 
 export class Restrictions implements Part {
   readonly #context: SyncContext;
@@ -35,6 +43,28 @@ export class Restrictions implements Part {
   get waiting(): readonly RestrictionKind[] {
     const current = this.#current(this.#reminders.read().restrictions);
     return kinds.filter((kind) => current[kind]?.isInForce === false);
+  }
+
+  get #linkEnds(): readonly LinkEnd[] {
+    const { linkEnds } = this.#reminders.read();
+    return Array.isArray(linkEnds) ? linkEnds.filter(isLinkEnd) : [];
+  }
+
+  /** Returns whether this browser has seen a link end, in entries that the group's log has since lost. */
+  hasLostEndOf(link: HostId): boolean {
+    const ends = this.#linkEnds.filter((end) => end.link === link);
+    return ends.length > 0 && !ends.some((end) => this.#people.restrictions.isInLog(end));
+  }
+
+  /** Only adds entries, so that tabs in different generations do not undo each other's writes. */
+  #recordEnds(links: readonly HostId[]): void {
+    const facts = this.#people.restrictions;
+    const known = this.#linkEnds;
+    const added = links.flatMap((link) => {
+      const end = facts.endOf(link);
+      return end === null || known.some((other) => other.link === link && facts.isInLog(other)) ? [] : { ...end, link };
+    });
+    if (added.length > 0) this.#reminders.write({ linkEnds: [...known, ...added].slice(-2 * maxOwnLinks) });
   }
 
   /** Updates the stored restrictions by what this tab knows. It may lag behind the tab that has stored them. */
@@ -61,6 +91,7 @@ export class Restrictions implements Part {
     const known: readonly unknown[] = Array.isArray(ownLinks) ? ownLinks : [];
     const added = this.#people.links.list.filter(({ user, device }) => user === me.id && !known.includes(device));
     const links = [...known, ...added.map(({ device }) => device)].slice(-maxOwnLinks);
+    this.#recordEnds(links.filter(isHostId));
     const usedLink = [...this.#people.restrictions.usedLinks].find((link) => links.includes(link));
     // She is told once for each link.
     if (usedLink !== undefined)

@@ -3,6 +3,7 @@
  * device that lacks them still admits what they have ended, and a personal link can recover the group from its data.
  */
 import { membersOf } from '../../../core/configuration.ts';
+import type { Index } from '../../../core/types.ts';
 import type { RestrictionEntry, RestrictionFacts } from '../../../group/personal-links.ts';
 import type { RestrictionKind } from '../../../group/users.ts';
 import type { FeatureContext } from '../../../host/feature-context.ts';
@@ -33,7 +34,17 @@ export class OwnRestrictions implements RestrictionFacts {
     // With accounts, the server has every entry. A stale store's entries may not be in the current log.
     if (!table || !device || table.backend !== null || replicas.visible.isCopy) return null;
     const index = table.restrictions.get(device.user)?.[kind] ?? 0;
-    return index > device.since ? { index, recovery: this.#generation().at(-1)?.id ?? null } : null;
+    return index > device.since ? this.#entryAt(index) : null;
+  }
+
+  endOf(device: HostId): RestrictionEntry | null {
+    const { member, isCopy } = this.#context.replicas.visible;
+    const index = isCopy ? null : (tableOf(member)?.removedAt(device) ?? null);
+    return index === null ? null : this.#entryAt(index);
+  }
+
+  #entryAt(index: Index): RestrictionEntry {
+    return { index, recovery: this.#generation().at(-1)?.id ?? null };
   }
 
   isInLog({ index, recovery }: RestrictionEntry): boolean {
