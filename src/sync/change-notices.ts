@@ -13,15 +13,25 @@ import {
   errorOf,
   isInState,
   kindOf,
+  whyFailed,
 } from './kept-rows.ts';
 import { predict } from './result-watch.ts';
 import type { SyncNotice } from './types.ts';
 
-function reasonOf({ texts }: SyncContext, row: KeptRow): string {
+function reasonOf(context: SyncContext, list: KeptList, row: KeptRow): string {
+  const { texts } = context;
   const error = errorOf(row);
   if (error.outcome === 'unknown') return texts.unsure;
   const isOutdated = kindOf(row) === 'waiting' || ['VERSION_NOT_IN_FORCE', 'COMMAND_OUTDATED'].includes(error.code);
-  return texts.refused(isOutdated ? texts.outdated : texts.error(error));
+  return texts.refused(isOutdated ? texts.outdated : whyFailed(context, list, row));
+}
+
+/** Adds whom the upgrade waits for to a sentence about waiting changes. */
+export function withAwaited({ group, texts }: SyncContext, text: string): string {
+  const upgrade = group.versions.pendingUpgrade;
+  if (upgrade === null) return text;
+  const awaitsSomebody = upgrade.voters.length > 0 || upgrade.owners !== null || upgrade.awaitsCreator === true;
+  return awaitsSomebody ? `${text} ${texts.waitsFor(upgrade)}` : text;
 }
 
 export function keptNotice(
@@ -42,7 +52,7 @@ export function keptNotice(
   const discard = context.action(texts.discard, remove);
   const maker = users.otherMakerOf(row);
   if (maker === undefined && awaitsOwnRules(context, row))
-    return { id, kind, quote, text: texts.waits, actions: [discard] };
+    return { id, kind, quote, text: withAwaited(context, texts.waits), actions: [discard] };
 
   const readable = commandOf(context, row);
   const canSend = readable !== null || canRebuild(context, row);
@@ -56,7 +66,7 @@ export function keptNotice(
   }
   if (!canSend) {
     const needsOtherCode = row.payload !== undefined && row.error?.outcome !== 'unknown';
-    const text = needsOtherCode ? texts.refused(texts.outdated) : reasonOf(context, row);
+    const text = needsOtherCode ? texts.refused(texts.outdated) : reasonOf(context, list, row);
     return { id, kind, quote, text, actions: [discard] };
   }
   const edit = editor.editAction(row);
@@ -65,7 +75,13 @@ export function keptNotice(
     () => sender.retry(row.id),
     edit ? undefined : 'primary',
   );
-  return { id, kind, quote, text: reasonOf(context, row), actions: edit ? [edit, retry, discard] : [retry, discard] };
+  return {
+    id,
+    kind,
+    quote,
+    text: reasonOf(context, list, row),
+    actions: edit ? [edit, retry, discard] : [retry, discard],
+  };
 }
 
 /** A pending change leaves the optimistic state as soon as it conflicts, which can be long before it is refused. */

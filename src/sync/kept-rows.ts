@@ -1,8 +1,8 @@
 /** Converts between commands and kept rows, and decides what a row means to this page's code. */
 import { crc32c } from '../encoding/crc32c.ts';
-import { RaftError } from '../errors.ts';
+import { RaftError, type RaftErrorCode } from '../errors.ts';
 import type { KeptReview, KeptRow } from '../storage/kept-table.ts';
-import type { SyncContext } from './context.ts';
+import type { KeptRows, SyncContext } from './context.ts';
 
 /** A wrapper, because null and undefined can be commands. */
 export interface Readable {
@@ -31,6 +31,32 @@ export function storedError({ code, message, userMessage, outcome }: RaftError):
 export function errorOf({ error }: KeptRow): RaftError {
   if (!error) return new RaftError('COMMAND_OUTDATED', 'another release has kept the command');
   return new RaftError(error.code, error.message, { userMessage: error.userMessage, outcome: error.outcome });
+}
+
+/** The errors that describe a stopped page, and say nothing about the command that has failed with them. */
+const stopCodes: readonly RaftErrorCode[] = [
+  'BANNED',
+  'CLOSED',
+  'DIVERGED',
+  'INVARIANT_VIOLATED',
+  'MACHINE_EXHAUSTED',
+  'MIGRATION_FAILED',
+  'RECOVERED',
+  'RECOVERED_TWICE',
+  'REMOVED',
+  'ROOM_CONFLICT',
+  'SIGNED_OUT',
+  'STORAGE_IN_USE',
+  'UPGRADE_REQUIRED',
+];
+/** These no longer hold once the row itself has been stored. */
+const storageCodes: readonly RaftErrorCode[] = ['QUOTA_EXCEEDED', 'STORAGE_CORRUPT', 'STORAGE_FAILED', 'STORAGE_LOST'];
+
+/** Words a row's error. The row outlasts the page that has failed, whose advice, such as a reload, no longer holds. */
+export function whyFailed({ texts }: SyncContext, kept: KeptRows, row: KeptRow): string {
+  const error = errorOf(row);
+  const isOver = stopCodes.includes(error.code) || (kept.isOnDisk(row.id) && storageCodes.includes(error.code));
+  return isOver ? texts.interrupted : texts.error(error);
 }
 
 /** The error that has stopped or halted the group, whose state then decides nothing. */

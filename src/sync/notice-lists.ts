@@ -5,7 +5,7 @@
 import { PredictionBasis } from '../group/prediction-basis.ts';
 import type { PendingCommand } from '../group/proposing.ts';
 import type { KeptRow } from '../storage/kept-table.ts';
-import { keptNotice, unlikelyNotice } from './change-notices.ts';
+import { keptNotice, unlikelyNotice, withAwaited } from './change-notices.ts';
 import type { ChangeSender } from './change-sender.ts';
 import type { Editor, SyncContext } from './context.ts';
 import type { KeptList } from './kept-list.ts';
@@ -51,7 +51,8 @@ export class NoticeLists {
     const rows = this.#list.ofKind(kind);
     const count = rows.length + pendingCount;
     if (count <= shortListLength) return [];
-    const text = { waiting: texts.manyWaiting, refused: texts.manyRefused, result: texts.manyResults }[kind](count);
+    const many = { waiting: texts.manyWaiting, refused: texts.manyRefused, result: texts.manyResults }[kind](count);
+    const text = kind === 'waiting' ? withAwaited(this.#context, many) : many;
     const actions = rows.length === 0 ? [] : this.#actions(kind, rows);
     return [{ id: `summary.${kind}`, kind: 'summary', text, actions, list: { kind, showMore: texts.showMore } }];
   }

@@ -78,6 +78,27 @@ test('an editor waits for an owner, and upgrades on becoming one', async () => {
   await tabs.until(() => view.text === 'All changes are saved', 'the upgrade');
 });
 
+test("an editor's waiting changes name the owner whom the upgrade waits for", async () => {
+  const machine = defineMachine({ ...rules, may: 'editor' });
+  const world = new SplitWorld({ machine });
+  const ann = await world.user('ann');
+  const ben = await world.user('ben');
+  await ann.open();
+  await ben.open();
+  await ben.write('milk');
+  const conversions = { migrateCommand: (item: string) => item, revertCommand: () => undefined };
+  const later = defineMachine({ ...release, ...conversions, previous: machine, may: 'editor' });
+  collectWarnings();
+  await ann.open(later);
+  ann.group.presence.set({ name: 'Ann' });
+  const view = new TrackedView(world.tabs, await ben.open(later));
+  await world.tabs.pass(10_000);
+  for (let count = 0; count < 6; count++) view.sync.submit(`item ${count}`);
+  await view.shows('6 changes are waiting');
+  const waiting = view.sync.getSnapshot().notices.filter(({ kind, list }) => (list?.kind ?? kind) === 'waiting');
+  expect(waiting.map(({ text }) => text)).toEqual(Array(7).fill(expect.stringContaining('for an owner (Ann) to open')));
+});
+
 test('a migration that throws blocks the page, and does not fill the log', async () => {
   collectWarnings();
   const migrate = (state: string[]): string[] => (state.length > 0 ? expect.fail('broken') : state);

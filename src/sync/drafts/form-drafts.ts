@@ -17,7 +17,7 @@ import { FormSnapshot } from './form-snapshot.ts';
 import type { FormDraft, FormDraftOptions } from './form-types.ts';
 import { changedWords, copyValues, fitContent, type FormContent, type FormValues, isSame } from './form-values.ts';
 import { HeldDrafts } from './held-drafts.ts';
-import { commandOf, describeRow, errorOf } from '../kept-rows.ts';
+import { commandOf, describeRow, whyFailed } from '../kept-rows.ts';
 import type { NoticeAction, SubmitOptions, Submitted, SyncNotice } from '../types.ts';
 
 interface Form {
@@ -89,7 +89,10 @@ export class FormDrafts implements Part, Editor {
         isOnPage,
         description: { words: description?.words, open: description?.open && (() => this.#open(draft)) },
         isUnstored: this.#store.hasFailed(draft.id),
-        remarks: [...(row ? [texts.editing(texts.error(errorOf(row)))] : []), ...(form ? this.#remarksOn(form) : [])],
+        remarks: [
+          ...(row ? [texts.editing(whyFailed(this.#context, this.#changes.kept, row))] : []),
+          ...(form ? this.#remarksOn(form) : []),
+        ],
         quote: row && describeRow(this.#context, row),
         discard: () => this.#held.get(draft.field)?.id === draft.id && this.#discard(draft),
       });
