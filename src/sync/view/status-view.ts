@@ -13,8 +13,11 @@ const pinnedKinds = ['status', 'error', 'size', 'refused', 'draft'];
  */
 const knownKinds = [...pinnedKinds, 'unstored', 'address', 'update', 'clock', 'waiting', 'lost', 'result', 'people'];
 
-/** Whoever has opened a link must see that it was not used, before she writes as somebody else. */
-const isAboutOpenedLink = ({ id }: SyncNotice): boolean => id.startsWith('unused-link');
+/**
+ * These notices take their section along. Whoever has opened a link must see that it was not used, before she writes as
+ * somebody else. A change of members waits or fails like any other.
+ */
+const isUrgent = ({ id }: SyncNotice): boolean => id.startsWith('unused-link') || id.startsWith('member-change');
 
 const showMoreStep = 20;
 
@@ -82,7 +85,7 @@ export class StatusView {
     const focused = this.#focusedSection();
     const kinds = new Set([...knownKinds, ...status.notices.map(({ kind, list }) => list?.kind ?? kind)]);
     const sections = this.#sections.map([...kinds], (view) => view.render(status));
-    const pinned = new Set([...pinnedKinds, ...status.notices.filter(isAboutOpenedLink).map(({ kind }) => kind)]);
+    const pinned = new Set([...pinnedKinds, ...status.notices.filter(isUrgent).map(({ kind }) => kind)]);
     const isPinned = (section: Element): boolean => pinned.has(section.getAttribute('data-kind') ?? '');
     const others = sections.filter((section) => !isPinned(section));
     withChildren(root, [withChildren(this.#pinned, sections.filter(isPinned)), withChildren(this.#others, others)]);
