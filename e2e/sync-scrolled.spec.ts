@@ -1,4 +1,4 @@
-/** The default stylesheet, alone and with those of created projects, keeps the status and refusals on the screen of a scrolled phone. */
+/** The default stylesheet, also beside those of created projects, keeps the status on a scrolled phone's screen. */
 import { readFileSync } from 'node:fs';
 import { at } from '../scripts/shared/pages.ts';
 import { expect, test } from './fixtures.ts';

@@ -65,7 +65,7 @@ export function syncHost(group: SomeGroup, environment: SyncEnvironment): SyncHo
     isOwnSite: () => isOwnSite(local, environment.siteHost),
     isPrimary: () => local.replicas.isPrimary(),
     mayRecover: () => mayRecover(local),
-    undoneByYield: () => local.features.find((feature) => feature.undoneByYield)?.undoneByYield?.() ?? null,
+    undoneByYield: () => local.features.find((feature) => 'undoneByYield' in feature)?.undoneByYield?.() ?? null,
     receiptStop() {
       const { member } = replica();
       return member.isStoppedByReceipt ? { mayOverrule: member.components.receipts.mayOverrule } : null;
