@@ -15,9 +15,9 @@ const controlled = defineMachine({ ...rules, may: 'editor' });
 const userMessage = (error: unknown): string => (error as RaftError).userMessage;
 
 test.each([
-  ['invites', { machine: open }, /^This did not go through\. Waiting for Ann .*or someone else to open/],
-  ['access control', { machine: controlled }, /^This did not go through\. Waiting for Ann .*or someone else to open/],
-  ['an outbox', { machine: open, outbox: true }, /may still go through\. Waiting for Ann .*or someone else/],
+  ['invites', { machine: open }, /^This did not go through\. Waiting for Ann .*and someone else to open/],
+  ['access control', { machine: controlled }, /^This did not go through\. Waiting for Ann .*and someone else to open/],
+  ['an outbox', { machine: open, outbox: true }, /may still go through\. Waiting for Ann .*and someone else/],
   ['accounts', { machine: controlled, server: true }, /^This did not go through\. The server cannot be reached/],
 ])('with %s, a timeout says what the group waits for', async (_, options, sentence) => {
   const cluster = await openCluster({ members: 3, ...options });

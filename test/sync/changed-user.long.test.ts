@@ -130,7 +130,8 @@ describe('a command', () => {
     tablet.group.presence.set({ name: 'Cy' });
     await club.untilChanged(ids.cy);
     expect([ann.group.state, namesIn(club)]).toEqual([[`queued by ${idOf(tablet)}`], ['Ann', 'Ben', 'Cy']]);
-    expect([view.typed, view.buttons]).toEqual([['draft', 'draft'], []]);
+    expect(view.typed).toEqual(['draft', 'draft']);
+    expect(view.buttons).toEqual(['Create my link', 'Dismiss']);
     await tablet.open();
     const reloaded = club.view();
     await club.tabs.pass(1000);

@@ -349,6 +349,7 @@ describe('the offer of a link', () => {
     const [ben, cy] = [club.tab(1), club.tab(2)];
     const deviceLink = await club.cluster.wait(ben.group.users.linkDevice());
     for (const tab of [ben, cy]) tab.options = { people: false, offerLinks: true };
+    await ben.load();
     await cy.returnBy(deviceLink);
     await cy.member.propose('third');
     await club.settle();
