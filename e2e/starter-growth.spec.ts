@@ -99,7 +99,8 @@ function testCosts(test: ReturnType<typeof starterTest>): void {
         await add(ben, 'Done', `Card ${unsaved}`);
         await expect(status(ben)).toContainText(`${unsaved} unsaved change`);
       });
-      expect(cost, `change ${unsaved}`).toEqual({ renders: 1, reducerRuns: 1 });
+      // The sender runs each new command twice, to compare the results.
+      expect(cost, `change ${unsaved}`).toEqual({ renders: 1, reducerRuns: 2 });
     }
   });
 }

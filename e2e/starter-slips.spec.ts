@@ -149,11 +149,11 @@ test('an unsaved card is marked until it is saved @long', async ({ visit }) => {
   await add(ben, 'Done', 'Swim', 'Sail');
   await button(ben, 'Undo').click();
   await ben.reload();
-  await expect(ben.locator('.card[data-pending]')).toHaveText(['Swim']);
-  await expect(button(ben, 'Swim')).toHaveAccessibleDescription('Not saved yet');
+  const mark = ben.getByRole('img', { name: 'Not saved yet' });
+  await expect(ben.locator('.card').filter({ has: mark })).toHaveText(['Swim']);
   await newTab(ann.context(), ben.url());
   await expect(status(ben)).toHaveText(saved);
-  await expect(ben.locator('[data-pending]')).toHaveCount(0);
+  await expect(mark).toHaveCount(0);
 });
 
 test('removing a card by keyboard keeps the focus in its column, and a fourth column fits @long', async ({ visit }) => {

@@ -3,7 +3,8 @@ import { type KeyboardEvent, memo, type MouseEvent, useRef } from 'react';
 import { flushSync } from 'react-dom';
 import type { Card } from './board.ts';
 import { dragHelpId } from './dragging.tsx';
-import { isComposing, useDraft, useIsPending, useSync } from './sync.ts';
+import { PendingMark } from './pending-mark.tsx';
+import { isComposing, useDraft, useSync } from './sync.ts';
 
 type Caret = { hasFocus: boolean; selection: Parameters<HTMLTextAreaElement['setSelectionRange']> };
 
@@ -38,7 +39,6 @@ export const CardView = memo(function CardView({ card }: { card: Card }) {
   const { ref, handleRef, isDragging } = useDraggable({ id });
   const { submit } = useSync();
   const draft = useDraft(id);
-  const isPending = useIsPending(id);
   const textButton = useRef<HTMLButtonElement>(null);
 
   function edit() {
@@ -61,7 +61,7 @@ export const CardView = memo(function CardView({ card }: { card: Card }) {
   }
 
   return (
-    <li ref={ref} className="card" data-pending={isPending || undefined}>
+    <li ref={ref} className="card">
       <button
         ref={handleRef}
         className="handle"
@@ -72,7 +72,7 @@ export const CardView = memo(function CardView({ card }: { card: Card }) {
         tabIndex={0}
       />
       {draft.text === undefined ? (
-        <button ref={textButton} className="text" title={isPending ? 'Not saved yet' : 'Edit'} onClick={edit}>
+        <button ref={textButton} className="text" title="Edit" onClick={edit}>
           {text}
         </button>
       ) : (
@@ -89,6 +89,7 @@ export const CardView = memo(function CardView({ card }: { card: Card }) {
         />
       )}
       <button className="remove" aria-label={`Remove ${text}`} onClick={remove} />
+      <PendingMark field={id} />
     </li>
   );
 });

@@ -2,7 +2,7 @@
 import { type DraftText, type SyncOptions, trackSync } from 'flotilla';
 import { type KeyboardEvent, useSyncExternalStore } from 'react';
 import { type Board, columnIds, columnRules, type Command, findCard } from './board.ts';
-import { useGroup, usePredictions } from './group.ts';
+import { useGroup } from './group.ts';
 import { lostChanges } from './lost-changes.ts';
 import { retry } from './retry.ts';
 
@@ -58,10 +58,6 @@ export function useDraft(field: string) {
   const { subscribe, getSnapshot, type, save, discard } = useSync().draft(field);
   return { text: useSyncExternalStore(subscribe, getSnapshot), type, save, discard };
 }
-
-/** Whether this tab has a change of a card, or of the title, that is not saved yet. */
-export const useIsPending = (field: string) =>
-  usePredictions((all) => all.some(({ command }) => ('id' in command ? command.id : 'title') === field));
 
 /** Whether a key belongs to an input method. Safari ends the composition before it reports the confirming Enter. */
 export const isComposing = ({ nativeEvent }: KeyboardEvent) => nativeEvent.isComposing || nativeEvent.keyCode === 229;

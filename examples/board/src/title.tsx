@@ -1,20 +1,20 @@
 /** The board's title, which is edited in place. */
 import { useEffect } from 'react';
 import { useGroup, useReplicated } from './group.ts';
-import { isComposing, useDraft, useIsPending } from './sync.ts';
+import { PendingMark } from './pending-mark.tsx';
+import { isComposing, useDraft } from './sync.ts';
 
 export function Title() {
   const group = useGroup();
   const title = useReplicated((board) => board.title, { optimistic: true });
   // The draft hides other users' changes while this user types.
   const draft = useDraft('title');
-  const isPending = useIsPending('title');
 
   // The list of boards shows this name without opening the board.
   useEffect(() => void group.rename(title).catch(console.warn), [group, title]);
 
   return (
-    <h1 aria-label={title} data-pending={isPending || undefined}>
+    <h1 aria-label={title}>
       <title>{title}</title>
       <input
         aria-label="Board title"
@@ -29,6 +29,7 @@ export function Title() {
           if (event.key === 'Escape') draft.discard();
         }}
       />
+      <PendingMark field="title" />
     </h1>
   );
 }
