@@ -2,7 +2,7 @@
  * A shared board. Changes appear optimistically, before they commit. If two changes conflict, the machine rejects one,
  * and the sync status keeps it for its user.
  */
-import { useGroup, useUsers, usePresence, useReplicated } from 'flotilla/react';
+import { useUsers, usePresence, useReplicated, useSyncStatus } from 'flotilla/react';
 import { Fragment, type ReactElement, type SubmitEvent, useEffect, useState } from 'react';
 import { Header } from '../shared/header.tsx';
 import { here } from '../shared/online-users.tsx';
@@ -11,7 +11,7 @@ import { UsersPanel } from '../shared/users-panel.tsx';
 import { BoardCard } from './card.tsx';
 import { type Drag, placeBeside, useDragging } from './dragging.ts';
 import { type Card, type Column, columns } from './earlier-machines.ts';
-import { board, type BoardCommand, seenIn, undoOf } from './machine.ts';
+import { board, seenIn } from './machine.ts';
 import { fields, syncOptions, useDraft, useSync } from './sync.ts';
 import type { Board, Place } from './third-machine.ts';
 import './board.css';
@@ -26,7 +26,7 @@ function BoardPage(): ReactElement {
   const { name, cards } = useReplicated<Board>(undefined, { optimistic: true });
   const mayWrite = useUsers().me?.role !== 'reader';
   const { submit } = useSync();
-  const undo = useUndo();
+  const { undo, canUndo } = useSyncStatus();
   const [open, setOpen] = useState<string | null>(null);
   // Another user may remove the open card. The sync status then keeps its text.
   if (open !== null && seenIn(cards, open) === null) setOpen(null);
@@ -46,7 +46,7 @@ function BoardPage(): ReactElement {
         rename={mayWrite ? (to, was) => submit({ op: 'name', name: to, was }) : undefined}
       >
         {mayWrite && (
-          <button disabled={undo === undefined} title="Undo your last change" onClick={undo}>
+          <button disabled={!canUndo} title="Undo your last change" onClick={undo}>
             Undo
           </button>
         )}
@@ -59,30 +59,6 @@ function BoardPage(): ReactElement {
       <UsersPanel />
     </>
   );
-}
-
-/** Returns the function that undoes this page's last change, whether a button, a draft or a notice has sent it. */
-function useUndo(): (() => void) | undefined {
-  const group = useGroup<Board, BoardCommand, null>();
-  const { submit, onPropose } = useSync();
-  const [undos, setUndos] = useState<readonly BoardCommand[]>([]);
-  useEffect(
-    () =>
-      onPropose(({ settled }) => {
-        const sent = group.pending.find((each) => each.settled === settled);
-        const undo = sent === undefined ? null : undoOf(sent.command);
-        if (undo === null) return;
-        setUndos((all) => [...all, undo]);
-        settled.catch(() => setUndos((all) => all.filter((each) => each !== undo)));
-      }),
-    [group, onPropose],
-  );
-  const last = undos.at(-1);
-  if (last === undefined) return undefined;
-  return () => {
-    setUndos(undos.slice(0, -1));
-    submit(last);
-  };
 }
 
 /** Publishes, as presence, which card this user is working on. */

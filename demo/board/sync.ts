@@ -3,7 +3,7 @@ import { type Draft, type DraftText, type SyncOptions, type SyncTracker, trackSy
 import { useGroup } from 'flotilla/react';
 import { useSyncExternalStore } from 'react';
 import { type Column, columns } from './earlier-machines.ts';
-import { type BoardCommand, seenIn } from './machine.ts';
+import { type BoardCommand, seenIn, undoOf } from './machine.ts';
 import type { Board } from './third-machine.ts';
 
 /** The names of the drafts. */
@@ -23,9 +23,7 @@ function saveDraft({ id, field, text, was }: DraftText, board: Board): BoardComm
   const saved = savedText(field, board) ?? was;
   if (title === '' || title === saved) return null;
   const column = columnOf(field);
-  // A card's draft is saved on blur, which does nothing if the card has a newer text. So `saved` differs from `was`
-  // only if the user has read that text in a notice, and has chosen "Save mine".
-  if (column === undefined) return { op: 'edit', id: field.slice(fields.card('').length), title, was: saved };
+  if (column === undefined) return { op: 'edit', id: field.slice(fields.card('').length), title, was };
   return board.cards.some((card) => card.id === id) ? null : { op: 'add', id, title, column, before: null };
 }
 
@@ -77,6 +75,7 @@ const retryLabels = {
 export const syncOptions: SyncOptions<Board, BoardCommand, null> = {
   describe,
   retry,
+  invert: undoOf,
   drafts: { command: saveDraft, value: savedText },
   texts: {
     retry(given) {
