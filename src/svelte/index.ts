@@ -188,8 +188,8 @@ export function useVersions<State, Command, Result, Value>(
 }
 
 /**
- * Tracks the group with `trackSync`, and returns its status with `submit`, `undo`, `redo` and `show`. Given the result of
- * `useOpenGroup`, it also says why the group has not opened, and offers to reopen a stopped one.
+ * Tracks the group with `trackSync`, and returns its status with `submit`, `undo`, `redo` and `show`. Given the
+ * result of `useOpenGroup`, it also says why the group has not opened, and offers to reopen a stopped one.
  * Render the default view with `<div {@attach sync.current.show}></div>`, or with `use:` before Svelte 5.29.
  * @throws RaftError INVALID_ARGUMENT
  */

@@ -187,8 +187,8 @@ export function useVersions<State, Command, Result, Value>(
 }
 
 /**
- * Tracks the group with `trackSync`, and returns its status with `submit`, `undo`, `redo` and `show`. Given the result of
- * `useOpenGroup`, it also says why the group has not opened, and offers to reopen a stopped one.
+ * Tracks the group with `trackSync`, and returns its status with `submit`, `undo`, `redo` and `show`. Given the
+ * result of `useOpenGroup`, it also says why the group has not opened, and offers to reopen a stopped one.
  * Render the default view with `<div :ref="sync.show" />`.
  * @throws RaftError INVALID_ARGUMENT
  */

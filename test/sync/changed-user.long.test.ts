@@ -242,6 +242,19 @@ describe('a kept change', () => {
     expect(ann.group.state).toEqual([`of Ben by ${ids.ben}`]);
   });
 
+  test('P54 cannot be redone by the next user', async () => {
+    const club = await Club.meet();
+    await refused(club, ['a']);
+    await passToBen(club);
+    const { sync } = club.view({ invert: String });
+    sync.submit('of Ben');
+    sync.undo();
+    expect(sync.getSnapshot().canRedo).toBe(true);
+    await club.untilChanged(club.ids.cy);
+    await club.tabs.pass(1000);
+    expect(sync.getSnapshot()).toMatchObject({ state: expect.not.stringMatching('blocked'), canRedo: false });
+  });
+
   test('P54 is left out of "Try all again"', async () => {
     const club = await Club.meet();
     const { tabs, ann, ids } = club;

@@ -22,7 +22,11 @@ test('an erasure deletes the earlier kept changes and says so, but leaves later 
   onTestFinished(() => cluster.close());
   const [member = expect.fail()] = cluster.members;
   const pageClock = new VirtualClock();
-  const sync = trackerOf(member.group as SomeGroup, { describe: String }, new VirtualPages().open(pageClock));
+  const sync = trackerOf(
+    member.group as SomeGroup,
+    { describe: String, invert: String },
+    new VirtualPages().open(pageClock),
+  );
   async function shown(): Promise<string[]> {
     for (let i = 0; i < 5; i++) {
       await cluster.advance(1000);
@@ -34,11 +38,16 @@ test('an erasure deletes the earlier kept changes and says so, but leaves later 
 
   await expect(member.propose('bad before')).rejects.toThrow('a bad note');
   expect(await shown()).toEqual(['bad before']);
+  sync.submit('undone before');
+  sync.undo();
+  expect(sync.getSnapshot().canRedo).toBe(true);
+  await shown();
   await cluster.server.run(async (flotilla) => {
     await using group = await flotilla.open({ name: 'test', machine });
     await group.users.erase('eve');
   });
   expect(await shown()).toEqual([expect.stringContaining('was erased')]);
+  expect(sync.getSnapshot().canRedo).toBe(false);
   await expect(member.propose('bad after')).rejects.toThrow('a bad note');
   expect(await shown()).toContain('bad after');
 });
