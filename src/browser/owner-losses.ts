@@ -42,7 +42,8 @@ export async function ownerLosses(databases: readonly Database[], target?: SignO
   for (const database of databases) {
     for (const record of await database.groups()) {
       if (target !== undefined && !covers(target, record)) continue;
-      const loss = { code: 'ONLY_COPY', group: record.group } as const;
+      const isAlone = Object.values(record.seen ?? {}).every(({ isSameBrowser }) => isSameBrowser);
+      const loss = { code: 'ONLY_COPY', group: record.group, ...(isAlone && { isAlone }) } as const;
       try {
         if (await losesOwner(database, record, databases, connectedSince)) losses.push({ ...loss, owner: 'lost' });
       } catch (error) {

@@ -213,3 +213,15 @@ test.each(['indexeddb', 'memory'] as const)('warns the only owner in %s, unless 
   expect(await refusal(false)).toMatchObject({ code: 'ONLY_COPY', cause: [group.id], userMessage: aboutOwner });
   expect(await refusal(true)).not.toMatchObject({ userMessage: aboutOwner });
 });
+
+test('tells the only member of a group with roles that deleting her copy ends it', async () => {
+  const group = await createGroup({ machine: club });
+  await group.propose('entry');
+  group.close();
+  shortenWaits();
+  await expect(signOut({ id: group.id, keepUser: true })).rejects.toMatchObject({
+    code: 'ONLY_COPY',
+    userMessage: 'Nobody else has a copy. If you delete yours, it ends for good.',
+  });
+  await signOut({ id: group.id, discard: true });
+});
