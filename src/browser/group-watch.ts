@@ -11,7 +11,7 @@ import type { GroupId } from '../ids.ts';
 import { differenceOf } from '../machine/data/plain-difference.ts';
 import { derivedStore, Observable, type ReadableStore } from '../observable.ts';
 import { Backoff } from '../retry.ts';
-import type { Database, GroupRecord } from '../storage/database.ts';
+import { type Database, type GroupRecord, storeOf } from '../storage/database.ts';
 import { listChangesName } from '../storage/indexeddb/list-changes.ts';
 import { keptChanges } from '../storage/kept-table-of.ts';
 import { systemClock } from '../system-clock.ts';
@@ -44,6 +44,8 @@ interface WatchInit extends Omit<SenderInit, 'clock' | 'visited'> {
 }
 
 interface Counts {
+  /** Whether an outbox has a command, even one that has already run. */
+  readonly hasCommands: boolean;
   readonly unsent: number;
   readonly kept: number;
   readonly refused: number;
@@ -51,9 +53,15 @@ interface Counts {
 
 async function count(database: Database, record: GroupRecord): Promise<Counts> {
   // In this order, a command that fails meanwhile is counted twice for a moment, instead of looking saved.
-  const unsent = await countListed(database, record);
+  const hasCommands = (await database.waiting(record.group, storeOf(record))) > 0;
+  const unsent = hasCommands ? await countListed(database, record) : 0;
   const rows = await keptChanges(database, record.group);
-  return { unsent, kept: rows.length, refused: rows.filter(({ review }) => review?.fate !== 'waiting').length };
+  return {
+    hasCommands,
+    unsent,
+    kept: rows.length,
+    refused: rows.filter(({ review }) => review?.fate !== 'waiting').length,
+  };
 }
 
 class Watcher {
@@ -175,7 +183,7 @@ class Watcher {
     }));
     if (differenceOf(this.#groups, groups) !== null) this.#groups = groups;
     this.list.changed();
-    const toSend = counted.filter(({ record, unsent }) => unsent > 0 && mayVisit(record));
+    const toSend = counted.filter(({ record, hasCommands }) => hasCommands && mayVisit(record));
     if (shared !== undefined && this.#maySend) this.#sender.update(toSend.map(({ record }) => record.group));
   }
 

@@ -19,13 +19,19 @@ export interface FailedCommand extends KeptFailure {
   readonly proposal: ProposalHandle;
   readonly error: RaftError;
   readonly row: KeptRow;
-  /** Set by the first `done`, which the listener replaces if it comes in time. */
+  /** Set by `done`. */
   isStored?: boolean;
+  /** Set by a listener that comes before `done`. */
+  onDone?: (isStored: boolean) => void;
 }
 
 export class FailureKeeper implements ProposalKeeper {
   /** See `FailureSource.unstored`. */
   unstored = 0;
+  /** The number of rows whose write has yet to complete. */
+  writing = 0;
+  /** Called when `writing` has fallen to 0. */
+  declare written: (() => void) | undefined;
   /** Whether rows are stored. See `GroupRecord.keepsFailures`. */
   declare keepsFailures: boolean | undefined;
   /** See `Erasures.stamp`. Set once the group has a replica. */
@@ -63,8 +69,13 @@ export class FailureKeeper implements ProposalKeeper {
       error,
       row,
       kept: this.keepsFailures && this.#platform.database.kept ? { group: this.#group, put: row } : undefined,
-      done: (isStored) => (failure.isStored = isStored),
+      done: (isStored) => {
+        failure.isStored = isStored;
+        failure.onDone?.(isStored);
+        if (failure.kept && --this.writing === 0) this.written?.();
+      },
     };
+    if (failure.kept) this.writing++;
     if (this.listener) this.listener(failure);
     else {
       this.earlier.push(failure);

@@ -55,7 +55,7 @@ export function failureSourceOf({ proposals, platform }: FeatureContext): Failur
 function asFailure(failed: FailedCommand): Failure {
   const { proposal, error, row, isStored } = failed;
   const removed = new Promise<boolean>((resolve) => {
-    if (isStored === undefined) failed.done = resolve;
+    if (isStored === undefined) failed.onDone = resolve;
     else resolve(isStored);
   });
   return { proposal, error, row, removed };

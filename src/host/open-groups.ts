@@ -105,7 +105,7 @@ export class OpenGroups implements GroupContainer {
     if (request.addFeature) open.features.push(request.addFeature(open));
     this.byId.set(record.group, open);
     if (this.#isClosed) open.replicas.networked.stop(closedError());
-    await open.start();
+    await open.start(request);
     observer?.groupOpened(open.group);
     return open.group;
   }

@@ -14,7 +14,7 @@ import { type GroupRecord, storeOf } from '../storage/database.ts';
 import { RecordDatabase } from '../storage/record-storage.ts';
 import type { AnyMachine, GroupFeature, OpeningGroup } from './feature.ts';
 import type { Host } from './host.ts';
-import type { LocalGroup } from './local-group.ts';
+import type { LoadRequest, LocalGroup } from './local-group.ts';
 import { memberOptions } from './opening-options.ts';
 import { needsOtherCode } from './tab-outbox.ts';
 import { countUnsent, readOutboxes } from './unsent-commands.ts';
@@ -45,15 +45,14 @@ function hasLastingVotes({ options }: VisitRequest, { signaling }: GroupRecord):
   return !autopilot || autopilot.minVoters !== undefined;
 }
 
-/** Decides under the group's lock whether there is anything to send, and returns the record and the options. */
-async function prepare(
-  host: Host,
-  request: VisitRequest,
-): Promise<Pick<OpeningGroup, 'record' | 'options'> | undefined> {
+/** Decides under the group's lock whether there is anything to do, and how to open the group. */
+async function prepare(host: Host, request: VisitRequest): Promise<Omit<LoadRequest, 'machine'> | undefined> {
   const { database } = host.internals().groups.platform;
   const record = await database.group(request.group);
   if (record === null || !mayVisit(record) || !(database instanceof RecordDatabase)) return undefined;
-  if ((await countUnsent(database, record)) === 0) return undefined;
+  if ((await database.waiting(record.group, storeOf(record))) === 0) return undefined;
+  // Only the rules can tell whether a command in the log was refused, but that needs no connection.
+  const staysOffline = (await countUnsent(database, record)) === 0;
   const outboxes = await readOutboxes(database, record);
   if (outboxes.some(({ commands }) => needsOtherCode(commands, request.machine))) return undefined;
   // A guest that votes is demoted (V15), which would take a lasting vote away.
@@ -62,6 +61,7 @@ async function prepare(
   const guest = request.options.guest === true || !keepsVote;
   return {
     record,
+    staysOffline,
     options: { ...request.options, guest, settings: { ...request.options.settings, holdsUpgrades: true } },
   };
 }

@@ -1,6 +1,8 @@
 /** What `watchGroups` lists and sends, and what its visits must not do. */
 import assert from 'node:assert/strict';
 import type { GroupId } from '../../../../src/ids.ts';
+import type { PlainSignaling } from '../../../server-simulation/plain-signaling.ts';
+import { listOf, textsOf } from '../list.ts';
 import type { Neighbour, Page, PageSettings, Street } from './street.ts';
 
 const votersOf = ({ shed }: Page): string[] =>
@@ -63,6 +65,8 @@ export type Story =
   | 'severalOutboxes'
   | 'live'
   | 'savedAndLeft'
+  | 'nothingToSend'
+  | 'refusedAndLeft'
   | 'refusal'
   | 'untracked'
   | 'withOnResult'
@@ -80,7 +84,8 @@ export type Story =
   | 'opensMeanwhile'
   | 'deletedMeanwhile'
   | 'cached'
-  | 'removedUser';
+  | 'removedUser'
+  | 'otherAccount';
 
 export const stories: Record<Story, (street: Street) => Promise<void>> = {
   async sends(street) {
@@ -150,8 +155,50 @@ export const stories: Record<Story, (street: Street) => Promise<void>> = {
       assert.equal(listed?.waiting, 0);
       assert.equal((await page.watch()).waiting, 0);
     }
+  },
+
+  async nothingToSend(street) {
+    const [ann, ben = assert.fail()] = await street.meet(street.ben);
+    await ben.run(async ({ trackSync }) => {
+      await trackSync(ben.shed).submit('drill').proposed;
+      ben.shed.close();
+    });
+    await ann.close();
+    const other = await street.ben.page().create();
+    await (await other.submit('saw')).close();
     await street.sleep(5000);
-    assert.deepEqual([...street.ann.visits.startedAt, ...street.ben.visits.startedAt], []);
+    const server = street.server as PlainSignaling;
+    await ben.watch();
+    for (let i = 0; i < 500; i++) {
+      assert.ok(!server.hasClients);
+      await street.sleep(20);
+    }
+    // A saved command that was left in the outbox is removed without a connection.
+    assert.deepEqual([ben.waiting, street.ben.visits.startedAt.length, street.ben.visits.running], [0, 1, 0]);
+  },
+
+  async refusedAndLeft(street) {
+    const [ann, ben = assert.fail()] = await street.meet(street.ben);
+    // Ann's command arrives first, and Ben's page has not seen it.
+    street.ben.profile.computer.latencyMs = 100;
+    const refuseAndLeave = async (tool: string, leave: (proposed?: Promise<unknown>) => Promise<void>) => {
+      await ann.run(({ trackSync }) => void trackSync(ann.shed).submit(tool));
+      await ben.run(({ trackSync }) =>
+        leave(
+          trackSync(ben.shed)
+            .submit(tool)
+            .proposed?.catch(() => undefined),
+        ),
+      );
+      await street.sleep(2000);
+    };
+    await refuseAndLeave('drill', () => ben.shed.closeWhenSettled());
+    assert.equal((await ben.run(({ listGroups }) => listGroups({ countKept: true })))[0]?.waiting, 1);
+    await ben.open();
+    await street.sleep(3000);
+    await refuseAndLeave('saw', async (proposed) => (await proposed, ben.shed.close()));
+    await ben.watch();
+    await street.until(() => ben.list[0]?.refused === 2, 'both refusals');
   },
 
   async refusal(street) {
@@ -272,8 +319,10 @@ export const stories: Record<Story, (street: Street) => Promise<void>> = {
     await street.sleep(5000);
     await ben?.close();
     await street.ann.submitOffline(ann.shed.id, ['drill']);
-    // This page also stores its upgrade.
-    await street.ann.submitOffline(ann.shed.id, ['saw'], { version: 2, outbox: true });
+    const updated = await street.ann.page({ version: 2, outbox: true }).open();
+    await updated.run(() => void Promise.allSettled([updated.shed.upgrade(), updated.shed.propose('saw')]));
+    await street.sleep(500);
+    updated.crash();
     const other = await street.ben.page({ version: 2, sync: { upgrade: false } }).open();
     const home = await street.ann.page({ version: 2 }).watch();
     await street.sleep(60_000);
@@ -362,6 +411,36 @@ export const stories: Record<Story, (street: Street) => Promise<void>> = {
     const ann = await street.ann.page().open();
     await home.run(() => home.window.emit('pageshow', { persisted: true }));
     await street.until(() => ann.shed.state.includes('drill'), 'the change');
+  },
+
+  async otherAccount(street) {
+    const { site = assert.fail(), ben } = street;
+    await site.server.untilServing();
+    await site.read();
+    const signedIn = { server: site.address, token: () => ben.profile.user };
+    const tab = ben.page();
+    const list = await tab.run(({ openRoom, defineMachine }) =>
+      openRoom({ ...signedIn, machine: listOf(defineMachine) }),
+    );
+    const sync = await tab.run(({ trackSync }) => trackSync(list));
+    ben.profile.computer.offlineUntil = street.scheduler.now + 15_000;
+    await street.sleep(10_000);
+    await tab.run(() => void sync.submit({ op: 'add', text: 'drill' }));
+    await street.sleep(500);
+    tab.crash();
+    ben.profile.computer.network++;
+    await street.sleep(10_000);
+
+    ben.profile.user = 'eve';
+    await ben
+      .page()
+      .run(({ watchGroups, defineMachine }) => watchGroups({ ...signedIn, machine: listOf(defineMachine) }));
+    await street.sleep(60_000);
+    assert.ok(ben.visits.startedAt.length > 0);
+    assert.deepEqual(textsOf(await site.read()), []);
+    ben.profile.user = 'ben';
+    await street.sleep(90_000);
+    assert.deepEqual((await site.read()).items, [{ text: 'drill', by: list.me?.id }]);
   },
 
   async removedUser(street) {

@@ -11,6 +11,7 @@ import { BrowserProfile } from '../browser-profile.ts';
 import { hostingServer } from '../club/world.ts';
 import type { PageBundle } from '../page-bundle.ts';
 import { PageWindow } from '../page-window.ts';
+import { Site } from '../site.ts';
 import type * as page from './page.ts';
 
 type Library = typeof page;
@@ -22,6 +23,7 @@ export interface StreetPlan {
   readonly seed: number;
   readonly hasRoles: boolean;
   readonly hasServer: boolean;
+  readonly hasAccounts?: boolean;
 }
 
 export interface PageSettings extends Pick<Options, 'autopilot' | 'outbox'> {
@@ -205,6 +207,8 @@ export class Street {
   readonly pages: PageBundle<Library>;
   readonly plan: StreetPlan;
   readonly server: SimServer | PlainSignaling;
+  /** The backend, in a plan with accounts. */
+  readonly site: Site | undefined;
   readonly webRtc: SimWebRtc;
   readonly ann: Neighbour;
   readonly ben: Neighbour;
@@ -217,7 +221,8 @@ export class Street {
     this.scheduler = scheduler;
     this.pages = pages;
     this.plan = plan;
-    this.server = plan.hasServer ? hostingServer(network) : new PlainSignaling(network);
+    this.site = plan.hasAccounts ? new Site(scheduler, new Dice(plan.seed, 2)) : undefined;
+    this.server = this.site?.server ?? (plan.hasServer ? hostingServer(network) : new PlainSignaling(network));
     this.webRtc = new SimWebRtc(network);
     this.ann = new Neighbour(this, 'ann');
     this.ben = new Neighbour(this, 'ben');
