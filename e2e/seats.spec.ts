@@ -35,8 +35,14 @@ async function createEvent(ann: SeatsUser): Promise<string> {
   return link;
 }
 
-async function invite(ann: SeatsUser, name: string, seat: string, open: Open): Promise<SeatsUser> {
-  const guest = await open('Chromium', await ann.link('input'));
+async function invite(
+  ann: SeatsUser,
+  name: string,
+  seat: string,
+  open: Open,
+  engine: Engine = 'Chromium',
+): Promise<SeatsUser> {
+  const guest = await open(engine, await ann.link('input'));
   await guest.submit('Your name', name, 'Save');
   await guest.book(seat);
   await ann.click('Seats');
@@ -174,6 +180,44 @@ for (const worker of ['signaling', 'hosting'] as const) {
         await ann.click('Seats');
         await ann.reads('A1 You A2 Ben');
       });
+    }
+
+    if (worker === 'signaling') {
+      for (const engine of ['Chromium', 'Firefox'] as const) {
+        test(`the list in ${engine} sends waiting bookings, and an only owner is warned @long`, async ({ open }) => {
+          const ann = await open('Chromium', site.address);
+          await createEvent(ann);
+          await ann.click('Share');
+          const ben = await invite(ann, 'Ben', 'A2', open, engine);
+          const eventAddress = await ben.browser.evaluate(() => location.href);
+          await ben.browser.go('about:blank');
+          await ann.book('B1');
+          await ann.click('My events');
+
+          await ben.browser.go(eventAddress);
+          for (const seat of ['B1', 'B2']) await ben.click(`${seat} Free`);
+          await ben.reads('2 unsaved changes');
+          await ben.click('My events');
+          await ben.reads('Unsaved changes: 2');
+          await ann.click('Film night');
+          await ann.reads('B1 You B2 Ben');
+          await ben.reads('Unsaved changes: 1 Refused: 1');
+          await ben.browser.inspect?.('refused-booking');
+          await ben.click('Film night');
+          await ben.reads('Book B1');
+          await ann.book('B3');
+
+          const cy = await open(engine, site.address);
+          await cy.submit('New event', 'Picnic', 'Create');
+          await cy.reads('Create my link');
+          await cy.click('My events');
+          await cy.browser.evaluate(() => {
+            globalThis.confirm = (question = '') => !(document.title = question).includes('anyway');
+          });
+          await cy.click('Delete my copy');
+          await expect.poll(() => cy.browser.evaluate(() => document.title)).toContain('it ends for good');
+        });
+      }
     }
 
     test('the project passes its own tests @long', async () => {

@@ -1,23 +1,14 @@
 /** The first page: the boards that this browser has stored. */
-import { createGroup, type ListedGroup, listGroups } from 'flotilla';
-import { useEffect, useState } from 'react';
+import { createGroup } from 'flotilla';
+import { useState, useSyncExternalStore } from 'react';
 import { Link, useNavigate } from 'react-router';
-import { machine } from './board.ts';
-import { options, sentenceOf } from './group.ts';
+import { options, sentenceOf, storedBoards } from './group.ts';
 
 export function BoardList() {
   const navigate = useNavigate();
-  const [boards, setBoards] = useState<readonly ListedGroup[]>();
+  const boards = useSyncExternalStore(storedBoards.subscribe, storedBoards.getSnapshot);
   const [isCreating, setCreating] = useState(false);
   const [error, setError] = useState<unknown>();
-
-  useEffect(() => {
-    // A board's page offers what its copies have.
-    listGroups({ copies: false, countKept: true }).then(
-      (groups) => setBoards(groups.filter((group) => group.machine === machine.name)),
-      setError,
-    );
-  }, []);
 
   async function create() {
     setCreating(true);
@@ -43,12 +34,13 @@ export function BoardList() {
       {error !== undefined && <p role="alert">{sentenceOf(error)}</p>}
       {boards?.length === 0 && <p>You have no boards in this browser yet. Start one, or open a shared link.</p>}
       <ul>
-        {boards?.map(({ id, name, usedAt, waiting }) => (
+        {boards?.map(({ id, name, usedAt, waiting, refused }) => (
           <li key={id}>
             <Link to={`/boards/${id}`}>{name ?? 'Not opened yet'}</Link>
             <small>
               {usedAt !== null && new Date(usedAt).toLocaleDateString(undefined, { dateStyle: 'medium' })}
               {waiting > 0 && ` · unsaved changes: ${waiting}`}
+              {refused > 0 && <strong> · refused: {refused}</strong>}
             </small>
           </li>
         ))}

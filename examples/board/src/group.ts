@@ -1,5 +1,5 @@
 /** Each board is one Flotilla group. These are the options that open it, and the hooks that read it. */
-import { definePresence, RaftError } from 'flotilla';
+import { definePresence, RaftError, watchGroups } from 'flotilla';
 import { hooksFor } from 'flotilla/react';
 import { z } from 'zod';
 import { columnIds, machine } from './board.ts';
@@ -20,6 +20,9 @@ export const options = {
   history: true, // this browser keeps earlier versions, for the History dialog
   ...network,
 };
+
+/** The boards of this browser. On every page, this also sends the unsaved changes of those that are closed. */
+export const storedBoards = watchGroups(options);
 
 export const { GroupProvider, useGroup, usePredictions, usePresence, useReplicated } = hooksFor(machine, presence);
 

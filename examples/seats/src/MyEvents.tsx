@@ -1,10 +1,10 @@
 /** The first page: the events that this browser has stored. */
-import { type ListedGroup, listGroups, RaftError, signOut, type SignOutOptions } from 'flotilla';
-import { type SyntheticEvent, useEffect, useState } from 'react';
+import { type GroupId, RaftError, signOut, type SignOutOptions } from 'flotilla';
+import { type SyntheticEvent, useState, useSyncExternalStore } from 'react';
 import { Link, useNavigate } from 'react-router';
-import { createEvent, options, pathOf } from './group.ts';
+import { createEvent, options, pathOf, storedEvents } from './group.ts';
 import { PasteLink } from './PasteLink.tsx';
-import { machine, maxTitleLength } from './rules.ts';
+import { maxTitleLength } from './rules.ts';
 import { announceSignOut, useSignOuts } from './sign-outs.ts';
 import { useAction } from './use-action.tsx';
 
@@ -21,17 +21,11 @@ export function MyEvents() {
 
 function Page({ isSignedOut }: { isSignedOut: boolean }) {
   const navigate = useNavigate();
-  const [events, setEvents] = useState<readonly ListedGroup[]>();
+  const events = useSyncExternalStore(storedEvents.subscribe, storedEvents.getSnapshot);
   const [title, setTitle] = useState('');
   const { run, failure, ...action } = useAction();
   const signingOut = useAction();
   const isBusy = action.isBusy || signingOut.isBusy;
-
-  async function load() {
-    const groups = await listGroups({ copies: false, countKept: true });
-    setEvents(groups.filter((group) => group.machine === machine.name));
-  }
-  useEffect(() => void run(load), []);
 
   function create(event: SyntheticEvent) {
     event.preventDefault();
@@ -49,13 +43,11 @@ function Page({ isSignedOut }: { isSignedOut: boolean }) {
       if (!(error instanceof RaftError && ['ONLY_COPY', 'UNSENT_COMMANDS'].includes(error.code))) throw error;
       if (!confirm(`${error.userMessage} ${anyway}`)) return;
       await signOut({ ...call, discard: true });
-    } finally {
-      load().catch(console.warn);
     }
     if (what.forgetUser) announceSignOut();
   }
-  const deleteCopy = ({ id }: ListedGroup) =>
-    run(() => leave({ id, keepUser: true }, deleteQuestion, 'Delete it anyway?'));
+  const deleteCopy = (id: GroupId) =>
+    run(() => leave({ id, keepUser: true }, deleteQuestion, 'Delete the event anyway?'));
   const forgetUser = () => signingOut.run(() => leave({ forgetUser: true }, signOutQuestion, 'Sign out anyway?'));
 
   return (
@@ -70,8 +62,11 @@ function Page({ isSignedOut }: { isSignedOut: boolean }) {
               <span>
                 <Link to={pathOf(event.id)}>{event.name ?? 'Not opened yet'}</Link>
                 {event.waiting > 0 && <small>Unsaved changes: {event.waiting}</small>}
+                {event.refused > 0 && (
+                  <small className="error">Refused: {event.refused}. Open the event to see why.</small>
+                )}
               </span>
-              <button disabled={isBusy} onClick={() => deleteCopy(event)}>
+              <button disabled={isBusy} onClick={() => deleteCopy(event.id)}>
                 Delete my copy
               </button>
             </li>
