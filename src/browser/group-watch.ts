@@ -35,7 +35,7 @@ export interface GroupWatch extends ReadableStore<readonly WatchedGroup[] | null
 /** The shortest time between two readings while somebody sees the list, and otherwise. */
 const shownPauseMs = 250;
 const unseenPauseMs = 1000;
-/** How long no visit starts after a sign-out has stopped the tabs. It covers the wait for the locks, and the deletion. */
+/** How long no visit starts after a sign-out has stopped the tabs. It covers the deletion. */
 const signOutMs = 10_000;
 
 interface WatchInit extends Omit<SenderInit, 'clock' | 'visited'> {

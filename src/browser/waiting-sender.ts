@@ -1,5 +1,5 @@
 /**
- * Decides when `watchGroups` visits the closed groups that have something to send. `host/sending-visit.ts` is one visit.
+ * Decides when `watchGroups` visits the closed groups that have something to send (`host/sending-visit.ts`).
  *
  * One tab does this, for as long as any group has such commands. A group is `due`, in a visit, or waiting for its next
  * one. A group that a tab has open is only looked at, because that tab sends its commands.

@@ -38,12 +38,6 @@ test.each([
   ['one tab visits, with backoff, and another takes over', 'oneTabWithBackoff'],
   ['the backoff ends when the network returns', 'backOnline'],
   ['three groups are visited at a time, and each gets its turn', 'fewAtOnce'],
-  ['V16 a visit gains no vote', 'noVote'],
-  ['V16 with `minVoters`, a visit keeps its vote', 'keepsLastingVote'],
-  ['V16 with `minVoters`, a visit does not regain a vote that it has lost meanwhile', 'regainsNoLastingVote'],
-  ['V17 two visits do not take the vote of an absent member', 'visitsElectNobody'],
-  ['V17 a visit that completes a quorum leaves the page able to write', 'completesQuorum'],
-  ['V18 a visit sends no upgrade, and the changes that need it keep waiting', 'noUpgrade'],
   ['a visit recovers no group whose voters stay away', 'noRecovery'],
   ['a page of any tab takes the group over from a visit at once', 'opensMeanwhile'],
   ['a group can be deleted during a visit, and is not created again', 'deletedMeanwhile'],
@@ -58,4 +52,15 @@ test('the changes of a removed user are not sent, and stay counted', async () =>
 
 test("an account's changes are sent only while that account is signed in", async () => {
   expect(await faultsOf('otherAccount', { hasServer: true, hasAccounts: true })).toEqual([]);
+});
+
+test.each<[string, Run['story']]>([
+  ['V16 a visit gains no vote', 'noVote'],
+  ['V16 with `minVoters`, a visit keeps its vote', 'keepsLastingVote'],
+  ['V16 with `minVoters`, a visit does not regain a vote that it has lost meanwhile', 'regainsNoLastingVote'],
+  ['V17 two visits do not take the vote of an absent member', 'visitsElectNobody'],
+  ['V17 a visit that completes a quorum leaves the page able to write', 'completesQuorum'],
+  ['V18 a visit sends no upgrade, and the changes that need it keep waiting', 'noUpgrade'],
+])('%s', async (_, story) => {
+  expect(await faultsOf(story)).toEqual([]);
 });
