@@ -20,7 +20,7 @@ test('the list sends waiting changes, and shows that one was refused @long', asy
 
   const returned = await newTab(ann.context(), board);
   await expect(cards(returned, 'To do')).toHaveText(['Sail']);
-  await expect(row).toContainText('unsaved changes: 1 · refused: 1');
+  await expect(row).toContainText(/unsaved changes: 1\s*Refused: 1/);
   await ben.screenshot({ path: test.info().outputPath('list.png') });
   expect(await accessibilityViolations(ben)).toEqual([]);
   await expect(returned.getByRole('list', { name: 'Online' })).not.toContainText('Ben');

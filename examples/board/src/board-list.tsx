@@ -40,8 +40,8 @@ export function BoardList() {
             <small>
               {usedAt !== null && new Date(usedAt).toLocaleDateString(undefined, { dateStyle: 'medium' })}
               {waiting > 0 && ` · unsaved changes: ${waiting}`}
-              {refused > 0 && <strong> · refused: {refused}</strong>}
             </small>
+            {refused > 0 && <span>Refused: {refused}. Open it to see why.</span>}
           </li>
         ))}
       </ul>

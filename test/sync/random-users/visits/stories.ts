@@ -196,7 +196,10 @@ export const stories: Record<Story, (street: Street) => Promise<void>> = {
     assert.equal((await ben.run(({ listGroups }) => listGroups({ countKept: true })))[0]?.waiting, 1);
     await ben.open();
     await street.sleep(3000);
-    await refuseAndLeave('saw', async (proposed) => (await proposed, ben.shed.close()));
+    await refuseAndLeave('saw', async (proposed) => {
+      await proposed;
+      ben.shed.close();
+    });
     await ben.watch();
     await street.until(() => ben.list[0]?.refused === 2, 'both refusals');
   },
