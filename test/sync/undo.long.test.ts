@@ -223,6 +223,24 @@ describe('a refused change', () => {
     expect([ann.texts, quotes(ann)]).toEqual([['Pack food', 'Cook', 'Pack a tent'], []]);
   });
 
+  test('is not sent twice if another tab has retried it unnoticed', async () => {
+    const world = await TrackedTabs.start();
+    const tab = await world.open({ invert: (name) => `no ${name}` });
+    world.submitTooLate(tab, 'Ann');
+    await world.untilListed(tab, 'Ann');
+    await world.organize('open');
+    const other = await world.open();
+    await world.untilListed(other, 'Ann');
+    world.pages.losesBroadcasts = true;
+    const retried = press(listed(other)[0], 'Try again');
+    tab.sync.undo();
+    await world.time.outcome(retried);
+    await world.time.pass(3000);
+    tab.sync.redo();
+    await world.time.pass(3000);
+    expect(world.organizer.state.names).toEqual(['Ann']);
+  });
+
   test('stays listed if the disk fails', async () => {
     const { ann, settle } = await withRefusedEdit();
     ann.database.beforeCommit = () => Promise.reject(new RaftError('QUOTA_EXCEEDED', 'the disk is full'));
