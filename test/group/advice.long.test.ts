@@ -107,7 +107,11 @@ test('a reducer that is not deterministic is named as a cause of the divergence'
   onTestFinished(() => cluster.close());
   await cluster.members[1]?.reload({ machine: loadedAt(2) });
   await cluster.advance(3000);
+  const { group } = cluster.members[1] ?? expect.fail();
+  const reasons = new Set<string | undefined>();
+  group.on('status', () => reasons.add(group.status().member.halted?.message));
   await cluster.members[0]?.propose(null);
   await cluster.advance(3000);
-  expect(cluster.members[1]?.group.status().member.halted?.message).toContain('`Date.now()`');
+  expect([...reasons]).toContainEqual(expect.stringContaining('`Date.now()`'));
+  expect(group.state).toBe(1);
 });
