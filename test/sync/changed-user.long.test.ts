@@ -252,7 +252,8 @@ describe('a kept change', () => {
     expect(sync.getSnapshot().canRedo).toBe(true);
     await club.untilChanged(club.ids.cy);
     await club.tabs.pass(1000);
-    expect(sync.getSnapshot()).toMatchObject({ state: expect.not.stringMatching('blocked'), canRedo: false });
+    expect(sync.getSnapshot().state).not.toBe('blocked');
+    expect(sync.getSnapshot().canRedo).toBe(false);
   });
 
   test('P54 is left out of "Try all again"', async () => {
