@@ -66,13 +66,15 @@ export class StatusView {
   readonly #removal = new AbortController();
   readonly removed: AbortSignal = this.#removal.signal;
   readonly #sections = new KeyedViews(String, (kind: string) => new SectionView(kind, () => this.#renderAgain()));
-  readonly #pinned = element('div', { 'data-part': 'pinned' });
-  readonly #others = element('div', { 'data-part': 'others' });
+  readonly #pinned: Element;
+  readonly #others: Element;
   #status: SyncStatus | undefined;
 
   /** @throws RaftError INVALID_ARGUMENT unless `target` is an element */
   constructor(target: unknown) {
     this.root = validateElement(target, 'element') as Element;
+    this.#pinned = element('div', { 'data-part': 'pinned' });
+    this.#others = element('div', { 'data-part': 'others' });
     viewsByElement.get(this.root)?.remove();
     viewsByElement.set(this.root, this);
     this.root.replaceChildren();
