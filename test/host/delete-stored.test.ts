@@ -142,7 +142,13 @@ test.each<[string, () => Promise<unknown>, string[]]>([
   expect(await remaining()).toEqual(new Set(kept));
 });
 
+test('`forgetUnusedGroups` keeps a group with a draft', async () => {
+  expect(await forgetUnusedGroups({ days: 1 })).toEqual([]);
+  expect(await remaining()).toEqual(new Set(allBut('<queued>')));
+});
+
 test('`forgetUnusedGroups` keeps the copies, and an invite that the page has yet to open', async () => {
+  localStorage.removeItem(`draft ${group} 1`);
   expect(await forgetUnusedGroups({ days: 1 })).toMatchObject([{ id: group }]);
   expect(await remaining()).toEqual(new Set([invite, ...copies, ...ofOthers]));
   expect(Object.keys(sessionStorage).filter((key) => key.startsWith(`draft ${group}`))).toEqual([]);
