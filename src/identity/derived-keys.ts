@@ -57,7 +57,7 @@ export interface Credentials {
   /** The signaling topic on which members discover each other. It reveals nothing about the group. */
   readonly topic: string;
   /** The AES-256-GCM key that encrypts signaling messages. */
-  readonly encryptionKey: Key;
+  readonly sealingKey: Key;
   /** The HMAC-SHA-256 key with which a host proves that it holds an invite. */
   readonly admissionKey: Key;
   readonly writerPublicKey: Uint8Array;
@@ -101,7 +101,7 @@ export async function deriveCredentials(group: GroupId, access: AccessSecret): P
     access,
     readOnlyAccess: `r${toBase64Url(readOnlySecret)}${toBase64Url(writerPublicKey)}` as AccessSecret,
     topic,
-    encryptionKey: await subtle.importKey('raw', bufferSource(keyBytes), 'AES-GCM', false, ['encrypt', 'decrypt']),
+    sealingKey: await subtle.importKey('raw', bufferSource(keyBytes), 'AES-GCM', false, ['encrypt', 'decrypt']),
     admissionKey: await subtle.importKey('raw', bufferSource(admission), hmac, false, ['sign', 'verify']),
     writerPublicKey,
     writerKey,

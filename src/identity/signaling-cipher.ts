@@ -69,7 +69,7 @@ export class SignalingCipher {
    *   an earlier `SignalingCipher` used.
    */
   constructor(
-    { encryptionKey, topic }: Pick<Credentials, 'encryptionKey' | 'topic'>,
+    { sealingKey, topic }: Pick<Credentials, 'sealingKey' | 'topic'>,
     signer: HostSigner,
     run: string,
     nextNumber: () => number,
@@ -78,7 +78,7 @@ export class SignalingCipher {
     this.#signer = signer;
     this.#run = run;
     this.#topic = topic;
-    this.#key = encryptionKey;
+    this.#key = sealingKey;
     this.#additional = bufferSource(encode(['flotilla signaling', topic]));
   }
 

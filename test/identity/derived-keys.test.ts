@@ -44,7 +44,7 @@ test("a read-only secret contains neither the full secret nor the writer's key",
 });
 
 test('no key can be extracted', () => {
-  const keys = [full.encryptionKey, full.admissionKey, full.writerKey, reader.encryptionKey, reader.admissionKey];
+  const keys = [full.sealingKey, full.admissionKey, full.writerKey, reader.sealingKey, reader.admissionKey];
   expect(keys.map((key) => key?.extractable)).toEqual([false, false, false, false, false]);
 });
 

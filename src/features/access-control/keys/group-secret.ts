@@ -22,15 +22,15 @@ export const nameOf = async (group: GroupId, secret: GroupSecret): Promise<Secre
 export async function privateTopicOf(
   group: GroupId,
   secret: GroupSecret,
-): Promise<Pick<Credentials, 'group' | 'topic' | 'encryptionKey'>> {
+): Promise<Pick<Credentials, 'group' | 'topic' | 'sealingKey'>> {
   const bytes = fromBase64Url(secret);
   const salt = saltOf(group);
   const [topic, keyBytes] = await Promise.all([
     derive(bytes, salt, 'flotilla 3 topic', 16),
     derive(bytes, salt, 'flotilla 3 signaling', 32),
   ]);
-  const encryptionKey = await subtle.importKey('raw', bufferSource(keyBytes), 'AES-GCM', false, ['encrypt', 'decrypt']);
-  return { group, topic: toBase64Url(topic), encryptionKey };
+  const sealingKey = await subtle.importKey('raw', bufferSource(keyBytes), 'AES-GCM', false, ['encrypt', 'decrypt']);
+  return { group, topic: toBase64Url(topic), sealingKey };
 }
 
 /** Derives a proof that the host with the id `linkHost` knows the secret. */
