@@ -49,8 +49,8 @@ const stopCodes: readonly RaftErrorCode[] = [
   'STORAGE_IN_USE',
   'UPGRADE_REQUIRED',
 ];
-/** These no longer hold once the row itself has been stored. */
-const storageCodes: readonly RaftErrorCode[] = ['QUOTA_EXCEEDED', 'STORAGE_CORRUPT', 'STORAGE_FAILED', 'STORAGE_LOST'];
+/** These no longer hold once the row itself has been stored. A disk can stay too full for the command. */
+const storageCodes: readonly RaftErrorCode[] = ['STORAGE_CORRUPT', 'STORAGE_FAILED', 'STORAGE_LOST'];
 
 /** Words a row's error. The row outlasts the page that has failed, whose advice, such as a reload, no longer holds. */
 export function whyFailed({ texts }: SyncContext, kept: KeptRows, row: KeptRow): string {
