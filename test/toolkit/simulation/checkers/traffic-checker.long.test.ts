@@ -90,6 +90,8 @@ function underLoad(isDuplicated: (message: Message) => boolean): string | null {
 function withSubscriber(isDuplicated: (message: Message) => boolean): string | null {
   const { workload, healed } = groupThatRepeats(isDuplicated, (plan) => ({
     ...plan,
+    // Each entry that the subscriber lacks allows two messages, which must not outnumber the chunks.
+    thinkMs: 200,
     options: { raft: { trailingEntries: 0, snapshotPartBytes: 1 }, snapshots: { entries: 5, bytes: 1_000_000 } },
   }));
   const { group } = healed;
