@@ -18,7 +18,8 @@ async function timeCommand(world: EvenGroup, page: CounterPage): Promise<Omit<Co
   const { scheduler, pages } = world;
   // The first command of a page also opens its session.
   await world.propose(page);
-  await scheduler.sleep(1013);
+  // Its receipt and its checkpoint are written meanwhile. A command that arrived during a write would wait for the disk.
+  await scheduler.sleep(4013);
   const before = page.group.state;
   const startedAt = scheduler.now;
   const seenBy = ({ group }: CounterPage): Promise<number> =>
