@@ -10,6 +10,7 @@ import { Crowd } from './crowd/crowd.ts';
 import type { PageView } from './crowd/simulated-crowd.ts';
 
 const timeout = 240_000;
+const checkpointWrites = 2;
 let crowd: Crowd;
 
 beforeAll(async () => {
@@ -34,7 +35,7 @@ test('N6 D18 among 10 browsers, a command costs at most 78 messages and one writ
   expect(Math.max(...pages.map(({ syncedWrites }) => syncedWrites))).toBeLessThanOrEqual(21);
 });
 
-test('D19 a command costs one synced write at any pace, and a resting page none', { timeout }, async () => {
+test('D19 a lone command and its receipt cost a synced write each, and a resting page none', { timeout }, async () => {
   await crowd.begin();
   await crowd.grow(3);
   await crowd.sleep(10_000);
@@ -47,15 +48,16 @@ test('D19 a command costs one synced write at any pace, and a resting page none'
         await crowd.sleep(pauseMs);
       }
     });
-    // One write for each command, and one a minute for the watermarks of the peers (I2).
-    for (const { syncedWrites } of pages) expect(syncedWrites).toBe(60_000 / pauseMs);
+    // A checkpoint comes at most every 10 s. One write a minute has the watermarks of the peers (I2).
+    const most = 2 * (60_000 / pauseMs - 1) + 7 * checkpointWrites + 1;
+    for (const { syncedWrites } of pages) expect(syncedWrites).toBeLessThanOrEqual(most);
   }
   await crowd.sleep(70_000);
   const { pages } = await crowd.measure(() => crowd.sleep(60_000));
   for (const page of pages) expect(page).toMatchObject({ syncedWrites: 0, relaxedWrites: 13 });
 });
 
-test('D19 the digest of a sole voter costs no synced write', { timeout }, async () => {
+test('D19 a sole voter syncs only its command and its checkpoint', { timeout }, async () => {
   await crowd.begin();
   await crowd.grow(1);
   await crowd.sleep(1000);
@@ -63,7 +65,7 @@ test('D19 the digest of a sole voter costs no synced write', { timeout }, async 
     await crowd.propose(0);
     await crowd.sleep(30_000);
   });
-  expect(total.syncedWrites).toBe(1);
+  expect(total.syncedWrites).toBe(1 + checkpointWrites);
 });
 
 test('N7 among 60 browsers, an arrival costs under 1 MB, and idleness 20 messages', fullTier, async () => {
