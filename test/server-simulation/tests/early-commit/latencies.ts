@@ -18,7 +18,7 @@ async function timeCommand(world: EvenGroup, page: CounterPage): Promise<Omit<Co
   const { scheduler, pages } = world;
   // The first command of a page also opens its session.
   await world.propose(page);
-  // Its receipt and its checkpoint are written meanwhile. A command that arrived during a write would wait for the disk.
+  // Its receipt and its checkpoint are written meanwhile, so that the next command finds the disk idle.
   await scheduler.sleep(4013);
   const before = page.group.state;
   const startedAt = scheduler.now;
