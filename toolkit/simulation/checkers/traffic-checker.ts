@@ -59,6 +59,8 @@ type Groups = Readonly<
 const entriesCounted = 10;
 /** The maximum number of counting periods. A leader change invalidates a count, which is then repeated. */
 const attempts = 4;
+/** A checkpoint can follow the last command by 10 s, and its member then reports a new saved commit index. */
+const idleAttempts = 8;
 
 export function checkTraffic(healed: LivenessGroup, load: ClientLoad): void {
   const { group } = healed;
@@ -86,7 +88,7 @@ export function checkIdleTraffic(healed: LivenessGroup): void {
   // A member that campaigns repeatedly does so at least once per maximum election timeout.
   const pause = longestElectionMs(healed);
   let wrong: string | null = null;
-  for (let attempt = 0; attempt < attempts; attempt++) {
+  for (let attempt = 0; attempt < idleAttempts; attempt++) {
     group.pass(2 * heartbeatMs(healed));
     wrong = count(healed, nothing, () => group.pass(pause));
     if (wrong === null) return;
