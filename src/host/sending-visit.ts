@@ -1,6 +1,6 @@
 /**
  * One visit of `watchGroups`: runs the stored member of a closed group until its outboxes are empty. It has a host of
- * its own, so the application never shares its group, and to the page it is another tab. The rules are V16 to V18.
+ * its own, so the application never shares its group, and to the page it is another tab. The rules are V16 to V19.
  *
  * Nobody looks at a visit. It therefore skips a group that needs its user, and leaves failures in the kept rows.
  */

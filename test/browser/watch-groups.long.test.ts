@@ -50,6 +50,17 @@ test('the changes of a removed user are not sent, and stay counted', async () =>
   expect(await faultsOf('removedUser', { hasRoles: true })).toEqual([]);
 });
 
+test.each([
+  ['without a visit', 'removedAndInvitedAtOnce'],
+  ['after a visit', 'removedAndInvited'],
+] as const)('V19 a user who has not seen her removal keeps her changes with a new invite, %s', async (_, story) => {
+  expect(await faultsOf(story, { hasRoles: true })).toEqual([]);
+});
+
+test('V19 an evicted device keeps its changes, although a visit has learned of the eviction', async () => {
+  expect(await faultsOf('evictedDevice', { hasServer: true, hasAccounts: true })).toEqual([]);
+});
+
 test("an account's changes are sent only while that account is signed in", async () => {
   expect(await faultsOf('otherAccount', { hasServer: true, hasAccounts: true })).toEqual([]);
 });

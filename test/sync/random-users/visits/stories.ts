@@ -1,9 +1,10 @@
 /** What `watchGroups` lists and sends, and what its visits must not do. */
 import assert from 'node:assert/strict';
+import { tableLimits } from '../../../../src/features/access-control/table/operations.ts';
 import type { GroupId } from '../../../../src/ids.ts';
 import type { PlainSignaling } from '../../../server-simulation/plain-signaling.ts';
-import { listOf, textsOf } from '../list.ts';
-import type { Neighbour, Page, PageSettings, Street } from './street.ts';
+import { type ListGroup, listOf, textsOf } from '../list.ts';
+import { Neighbour, type Page, type PageSettings, type Street } from './street.ts';
 
 const votersOf = ({ shed }: Page): string[] =>
   shed.members.list.flatMap(({ id, kind }) => (kind === 'voter' ? id : [])).sort();
@@ -85,7 +86,63 @@ export type Story =
   | 'deletedMeanwhile'
   | 'cached'
   | 'removedUser'
+  | 'removedAndInvited'
+  | 'removedAndInvitedAtOnce'
+  | 'evictedDevice'
   | 'otherAccount';
+
+const signedIn = ({ site = assert.fail() }: Street, { profile }: Neighbour) => ({
+  server: site.address,
+  token: () => profile.user,
+});
+
+async function openAccount(street: Street, who: Neighbour): Promise<[Page, ListGroup]> {
+  const tab = who.page();
+  const list = await tab.run(({ openRoom, defineMachine }) =>
+    openRoom({ ...signedIn(street, who), machine: listOf(defineMachine) }),
+  );
+  return [tab, list];
+}
+
+async function watchAccount(street: Street, who: Neighbour): Promise<void> {
+  await who
+    .page()
+    .run(({ watchGroups, defineMachine }) => watchGroups({ ...signedIn(street, who), machine: listOf(defineMachine) }));
+}
+
+/** Leaves a change of Ben's account in a closed browser. Returns his user id. */
+async function strandAccount(street: Street): Promise<string | undefined> {
+  const { site = assert.fail(), ben } = street;
+  await site.server.untilServing();
+  await site.read();
+  const [tab, list] = await openAccount(street, ben);
+  const sync = await tab.run(({ trackSync }) => trackSync(list));
+  ben.profile.computer.offlineUntil = street.scheduler.now + 15_000;
+  await street.sleep(10_000);
+  await tab.run(() => void sync.submit({ op: 'add', text: 'drill' }));
+  await street.sleep(500);
+  tab.crash();
+  ben.profile.computer.network++;
+  await street.sleep(10_000);
+  return list.me?.id;
+}
+
+/** @param listMs how long Ben's list of groups is open before he gets the new invite */
+async function removeAndInvite(street: Street, listMs: number | null): Promise<void> {
+  const [ann, ben = assert.fail()] = await street.meet(street.ben);
+  const user = ben.shed.me?.id ?? assert.fail();
+  await ben.close();
+  await street.ben.submitOffline(ann.shed.id, ['drill']);
+  await ann.run(() => ann.shed.users.remove(user));
+  if (listMs !== null) {
+    const home = await street.ben.page().watch();
+    await street.sleep(listMs);
+    await home.close();
+  }
+  assert.deepEqual(ann.shed.state, ['ladder']);
+  await street.ben.page().join(await ann.run(() => ann.shed.invites.create()));
+  await street.until(() => ann.shed.state.includes('drill'), 'the change', 30_000);
+}
 
 export const stories: Record<Story, (street: Street) => Promise<void>> = {
   async sends(street) {
@@ -418,33 +475,36 @@ export const stories: Record<Story, (street: Street) => Promise<void>> = {
 
   async otherAccount(street) {
     const { site = assert.fail(), ben } = street;
-    await site.server.untilServing();
-    await site.read();
-    const signedIn = { server: site.address, token: () => ben.profile.user };
-    const tab = ben.page();
-    const list = await tab.run(({ openRoom, defineMachine }) =>
-      openRoom({ ...signedIn, machine: listOf(defineMachine) }),
-    );
-    const sync = await tab.run(({ trackSync }) => trackSync(list));
-    ben.profile.computer.offlineUntil = street.scheduler.now + 15_000;
-    await street.sleep(10_000);
-    await tab.run(() => void sync.submit({ op: 'add', text: 'drill' }));
-    await street.sleep(500);
-    tab.crash();
-    ben.profile.computer.network++;
-    await street.sleep(10_000);
-
+    const user = await strandAccount(street);
     ben.profile.user = 'eve';
-    await ben
-      .page()
-      .run(({ watchGroups, defineMachine }) => watchGroups({ ...signedIn, machine: listOf(defineMachine) }));
+    await watchAccount(street, ben);
     await street.sleep(60_000);
     assert.ok(ben.visits.startedAt.length > 0);
     assert.deepEqual(textsOf(await site.read()), []);
     ben.profile.user = 'ben';
     await street.sleep(90_000);
-    assert.deepEqual((await site.read()).items, [{ text: 'drill', by: list.me?.id }]);
+    assert.deepEqual((await site.read()).items, [{ text: 'drill', by: user }]);
   },
+
+  async evictedDevice(street) {
+    const { site = assert.fail(), ben } = street;
+    await strandAccount(street);
+    for (let i = 0; i < tableLimits.devicesOfUser; i++) {
+      const device = new Neighbour(street, `device ${i}`);
+      device.profile.user = 'ben';
+      const [tab] = await openAccount(street, device);
+      await tab.close();
+    }
+    await watchAccount(street, ben);
+    await street.sleep(60_000);
+    assert.ok(ben.visits.startedAt.length > 0);
+    assert.deepEqual(textsOf(await site.read()), []);
+    await openAccount(street, ben);
+    await street.until(async () => textsOf(await site.read()).includes('drill'), 'the change');
+  },
+
+  removedAndInvited: (street) => removeAndInvite(street, 60_000),
+  removedAndInvitedAtOnce: (street) => removeAndInvite(street, null),
 
   async removedUser(street) {
     const [ann, ben = assert.fail()] = await street.meet(street.ben);
@@ -455,6 +515,14 @@ export const stories: Record<Story, (street: Street) => Promise<void>> = {
     const home = await street.ben.page().watch();
     await street.sleep(120_000);
     assert.deepEqual([ann.shed.state, ann.shed.users.list.length, home.waiting], [['ladder'], 1, 1]);
-    assert.equal(street.ben.visits.startedAt.length, 1);
+    // The attempts back off, as for a group that cannot be reached.
+    assert.ok(street.ben.visits.startedAt.length <= 7);
+    const tab = await home.open(ann.shed.id);
+    await street.until(() => tab.shed.status().stopped?.code === 'REMOVED', 'the removal');
+    await tab.close();
+    const { length } = street.ben.visits.startedAt;
+    await street.ben.page().watch();
+    await street.sleep(120_000);
+    assert.equal(street.ben.visits.startedAt.length, length);
   },
 };
