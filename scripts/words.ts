@@ -30,6 +30,7 @@ const readersFiles: Readonly<Record<string, readonly string[]>> = {
   'docs/guides/determinism.md': ['src/local-zone.ts'],
   'docs/guides/several-lists.md': ['src/main.ts'],
   'docs/guides/testing.md': ['deployment.config.ts', 'deployment/board.spec.ts'],
+  'docs/upgrading.md': ['src/Devices.tsx', 'src/Members.tsx'],
   'CHANGELOG.md': ['src/lost-work.tsx'],
 };
 
