@@ -298,13 +298,18 @@ test('a failed migration hides the board until the site is rolled back @long', a
   await expect(cards(ann, 'To do')).toHaveText(['Pack']);
 });
 
-test('a page that has diverged hides its board, and offers a reload @long', async ({ visit }) => {
+test("a page that gets another result takes its author's board, and continues @long", async ({ visit }) => {
   const ann = await visit('Ann');
   const ben = await visit('Ben', await linkOf(ann));
   await add(ann, 'To do', 'Random');
-  await expect(status(ben)).toContainText('out of sync');
-  await expect(region(ben, 'To do')).toBeHidden();
-  await expect(button(ben, 'Reload')).toBeVisible();
+  await expect(status(ann)).toHaveText(saved);
+  const [drawn = 'no number'] = /0\.\d+/.exec(await cards(ann, 'To do').innerText()) ?? [];
+  await expect(cards(ben, 'To do')).toContainText([drawn]);
+  await add(ben, 'To do', 'Pack');
+  for (const page of [ann, ben]) {
+    await expect(cards(page, 'To do')).toContainText([drawn, 'Pack']);
+    await expect(status(page)).toHaveText(saved);
+  }
 });
 
 test('an error in rendering is explained, and ends with the next deployment @long', async ({ site, visit }) => {
