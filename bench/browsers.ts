@@ -7,7 +7,7 @@ import { atEnd, step, temporaryFolder } from './watchdog.ts';
 import { watchPages } from './watched-pages.ts';
 
 /** Serves pages as cross-origin isolated: their clock has a resolution of 5 microseconds instead of 100. */
-const isolation: Plugin = {
+export const isolation: Plugin = {
   name: 'isolation',
   config: () => ({
     preview: {
