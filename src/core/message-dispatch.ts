@@ -12,7 +12,7 @@ import type { RaftState } from './raft-state.ts';
 import { handleHeartbeatResponse } from './heartbeats.ts';
 import { handleAppendEntriesResponse, handleInstallSnapshotResponse } from './replication.ts';
 import { becomeFollower } from './roles.ts';
-import { handleCommittedSnapshot, handleInstallSnapshot, reportIncoming } from './snapshot-receiver.ts';
+import { deferAppend, handleCommittedSnapshot, handleInstallSnapshot, reportIncoming } from './snapshot-receiver.ts';
 import { messageEvents } from './trace.ts';
 import { campaignIfLeaderLeft } from './leadership-transfer.ts';
 import type {
@@ -75,6 +75,7 @@ const handlers: {
   RequestPreVote: handleRequestPreVote,
   RequestPreVoteResponse: handleRequestPreVoteResponse,
   AppendEntries: (replica, message) => {
+    if (deferAppend(replica, message)) return;
     reportIncoming(replica, message);
     handleAppendEntries(replica, message);
   },

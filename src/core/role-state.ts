@@ -7,7 +7,7 @@ import type { SendBudget } from './flow-control.ts';
 import type { Progress } from './progress.ts';
 import type { ReadRounds } from './read-rounds.ts';
 import type { SnapshotProgress } from './snapshot-progress.ts';
-import type { Fetch, Index, LeaderContact, Message, NodeId, Snapshot, Term } from './types.ts';
+import type { AppendEntries, Fetch, Index, LeaderContact, Message, NodeId, Snapshot, Term } from './types.ts';
 
 export interface Follower {
   readonly name: 'follower';
@@ -167,4 +167,6 @@ export interface IncomingSnapshot {
   received: number;
   /** The number of bytes that the driver has persisted. */
   staged: number;
+  /** An append that waits for the installation (K29). */
+  deferred?: AppendEntries;
 }

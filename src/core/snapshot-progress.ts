@@ -51,6 +51,8 @@ export class SnapshotProgress {
   #isRetryDue = false;
   /** The ticks since the last progress, not counting those in which the link was still delivering chunks. */
   idleTicks = 0;
+  /** Whether an append is still to follow the last chunk (K29). */
+  isAppendDue = false;
 
   constructor(snapshot: Snapshot, begunAt: number, partBytes: number, windowBytes: number) {
     this.snapshot = snapshot;
@@ -62,6 +64,11 @@ export class SnapshotProgress {
   /** The largest fraction of the snapshot that the receiver has ever acknowledged, from 0 to 1. */
   get share(): number {
     return this.#furthest / Math.max(1, this.snapshot.bytes);
+  }
+
+  /** Whether the last chunk has been sent. */
+  get isSent(): boolean {
+    return this.#sent === this.snapshot.bytes;
   }
 
   /**

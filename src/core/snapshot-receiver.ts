@@ -6,6 +6,7 @@
 import { commitTo } from './commitment.ts';
 import { fetchNextPart, checkNotLeading, endOutdatedCandidacy } from './pull-replication.ts';
 import type { StagedPart } from './effects.ts';
+import { handleAppendEntries } from './following.ts';
 import type { RaftState } from './raft-state.ts';
 import type { IncomingSnapshot } from './role-state.ts';
 import type { AppendEntries, CommittedSnapshot, InstallSnapshot, NodeId, Snapshot } from './types.ts';
@@ -16,6 +17,17 @@ import type { AppendEntries, CommittedSnapshot, InstallSnapshot, NodeId, Snapsho
  */
 export function handleCommittedSnapshot(replica: RaftState, message: CommittedSnapshot): void {
   if ((replica.source?.id ?? replica.leader) === message.from) handleInstallSnapshot(replica, message);
+}
+
+/**
+ * Retains an append that continues a completely received snapshot, until that is installed (K29). To the leader, this is
+ * a delay of the message, or its loss if the snapshot is dropped. Returns false for any other append.
+ */
+export function deferAppend({ incoming }: RaftState, message: AppendEntries): boolean {
+  if (incoming?.from !== message.from || incoming.term !== message.term) return false;
+  if (incoming.received < incoming.snapshot.bytes || incoming.snapshot.index !== message.prevIndex) return false;
+  incoming.deferred = message;
+  return true;
 }
 
 /**
@@ -139,6 +151,8 @@ export function partStaged(replica: RaftState, { snapshot, offset: start, data }
     endOutdatedCandidacy(replica);
   }
   respondWithCommit(replica);
+  const { deferred } = incoming;
+  if (deferred?.term === replica.term && deferred.from === replica.leader) handleAppendEntries(replica, deferred);
 }
 
 /** Restarts the transfer from offset 0, because the received chunks are corrupt or could not be stored. */

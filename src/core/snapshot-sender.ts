@@ -3,12 +3,13 @@
  * transfer that makes no progress. A leader sends snapshots to its members, and any replica to its subscribers.
  */
 import { newestSnapshot } from './compaction.ts';
+import { maxMessageEntries } from './options.ts';
 import type { Progress } from './progress.ts';
 import type { SnapshotRead } from './effects.ts';
 import type { RaftState } from './raft-state.ts';
 import type { SnapshotReceiver } from './role-state.ts';
 import { SnapshotProgress } from './snapshot-progress.ts';
-import type { Index, NodeId, Snapshot } from './types.ts';
+import { entryBytes, type Index, type NodeId, type Snapshot } from './types.ts';
 
 const noData = new Uint8Array(0);
 
@@ -30,7 +31,9 @@ export function offerSnapshot(replica: RaftState, to: NodeId, progress: Progress
   if (newcomerOffers.isPreparing(to)) return true;
   const offered = newcomerOffers.take(to);
   if (offered !== null) startTransfer(replica, to, progress, offered);
-  return progress.transfer !== null;
+  if (progress.transfer === null) return false;
+  progress.transfer.isAppendDue = true;
+  return true;
 }
 
 function startTransfer(replica: RaftState, to: NodeId, progress: Progress, snapshot: Snapshot | null): void {
@@ -90,6 +93,24 @@ export function partRead(replica: RaftState, { to, snapshot, offset }: SnapshotR
   const transfer = receiverOf(replica, to)?.transfer;
   if (transfer?.snapshot !== snapshot) return;
   for (const part of transfer.read(offset, data)) sendPart(replica, to, snapshot, part.offset, part.data);
+  if (transfer.isAppendDue && transfer.isSent) sendFollowingEntries(replica, to, transfer);
+}
+
+/**
+ * Sends the committed entries after a newcomer's snapshot right behind its last chunk (K29). They include its admission,
+ * which would otherwise take another round trip. Flow control ignores this one append: if it is lost, the member
+ * acknowledges only the snapshot, and the leader continues from there.
+ */
+function sendFollowingEntries(replica: RaftState, to: NodeId, transfer: SnapshotProgress): void {
+  const { id: from, term, log, options } = replica;
+  const { index: prevIndex, term: prevTerm } = transfer.snapshot;
+  transfer.isAppendDue = false;
+  const last = Math.min(log.commit, prevIndex + maxMessageEntries);
+  if (last <= prevIndex || prevIndex < log.startIndex) return;
+  const entries = log.slice(prevIndex + 1, last, options.maxMessageBytes);
+  // A single entry can exceed the limit, and must then wait for the send budget (R23).
+  if (entries.some((entry) => entryBytes(entry) > options.maxMessageBytes)) return;
+  replica.send({ kind: 'AppendEntries', from, to, term, prevIndex, prevTerm, entries, commit: log.commit });
 }
 
 /** Returns the transfer state for `id`: its subscriber record, or else its progress if this replica leads it. */

@@ -297,6 +297,51 @@ describe('a snapshot', () => {
     expect(b.commands).toHaveLength(4);
   });
 
+  describe('K29 and the append that continues it', () => {
+    const snapshot = foreignSnapshot({ index: 4, term: 2 });
+    const append = sent('a>b', 'AppendEntries', 2, {
+      prevIndex: 4,
+      prevTerm: 2,
+      entries: entries('2:x 2:y', 5),
+      commit: 6,
+    });
+
+    function receiving(length: number): Cluster {
+      const cluster = new Cluster({ disks: { b: { log: '', term: 2, commit: 0 } } });
+      cluster.withSlowDisk('b');
+      cluster.deliver(part(snapshot, 0, length), append);
+      return cluster;
+    }
+
+    function finishWrites(cluster: Cluster): void {
+      cluster.member('b').slowDisk = false;
+      cluster.member('b').flushAll();
+      cluster.work('b');
+    }
+
+    test('are acknowledged together, and survive a restart', () => {
+      const cluster = receiving(snapshot.bytes);
+      expect(cluster.wire).toEqual([]);
+      finishWrites(cluster);
+      expect(cluster.take(ofKind('AppendEntriesResponse')).at(-1)).toMatchObject({ index: 6, conflict: null });
+      cluster.member('b').restart();
+      cluster.work('b');
+      expect(cluster.member('b').commands).toEqual(['s0', 's1', 's2', 's3', 'x', 'y']);
+    });
+
+    test('are not combined while a chunk is missing', () => {
+      const { wire } = receiving(10);
+      expect(wire.filter(ofKind('AppendEntriesResponse'))).toMatchObject([{ index: 4, conflict: { index: 0 } }]);
+    });
+
+    test('are not combined once another leader has taken over', () => {
+      const cluster = receiving(snapshot.bytes);
+      cluster.deliver(sent('c>b', 'Heartbeat', 3, { commit: 0, round: 1, roundTrip: 0 }));
+      finishWrites(cluster);
+      expect(cluster.member('b').status).toMatchObject({ lastIndex: 4, commit: 4 });
+    });
+  });
+
   test('K6 lost in a crash before it was durable is sent again', () => {
     const cluster = sending();
     const c = cluster.withSlowDisk('c');
