@@ -6,9 +6,19 @@
  * extension types. The package's decoder also allocates the size that a header claims before reading the content, so
  * every length is validated first (N3).
  */
-import { DecodeError, Decoder, Encoder, ExtData, ExtensionCodec } from '@msgpack/msgpack';
+import {
+  DecodeError,
+  Decoder,
+  decodeTimestampExtension,
+  Encoder,
+  encodeTimestampExtension,
+  EXT_TIMESTAMP,
+  ExtData,
+  ExtensionCodec,
+} from '@msgpack/msgpack';
 import { isBytes, ownBytes } from '../realms.ts';
 import { isTable, PageBuilder, Table } from './immutable-sorted-map.ts';
+import { isDate } from './is-date.ts';
 import { keyCache } from './key-cache.ts';
 
 /** The maximum nesting depth of arrays and objects that `encode` accepts. */
@@ -37,6 +47,12 @@ register(extension.text, decodeText);
 register(extension.constant, decodeConstant);
 register(extension.object, decodeObject);
 register(extension.table, decodeTable);
+// The same as the built-in extension, which the encoder tries on every object, but with the faster check.
+codec.register({
+  type: EXT_TIMESTAMP,
+  encode: (value) => (isDate(value as object) ? encodeTimestampExtension(value) : null),
+  decode: decodeTimestampExtension,
+});
 
 const encoder = new Encoder({ extensionCodec: codec, maxDepth: maxEncodedDepth + 1 });
 const decoder = new Decoder({ extensionCodec: codec, keyDecoder: keyCache });
@@ -84,7 +100,7 @@ function writable(value: unknown, depth: number): unknown {
     case 'object':
       if (value === null) return value;
       if (isBytes(value)) return ownBytes(value);
-      if (value instanceof Date) return value;
+      if (isDate(value)) return value;
       if (isTable(value)) return writableTable(value, depth);
       if (depth >= maxEncodedDepth)
         throw new RangeError(`the value is nested more than ${maxEncodedDepth} levels deep`);

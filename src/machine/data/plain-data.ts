@@ -9,6 +9,7 @@
 import { recognizeAcrossCopies } from '../../copies.ts';
 import { checkShape, decode, encode } from '../../encoding/msgpack.ts';
 import { isOwnTable, isTable, Table } from '../../encoding/immutable-sorted-map.ts';
+import { isDate } from '../../encoding/is-date.ts';
 import { rowsSymbol } from '../../encoding/table-comparison.ts';
 import { isBytes, isDateOfAnyRealm } from '../../realms.ts';
 import { IdentityBase } from './identity-base.ts';
@@ -554,10 +555,6 @@ function nameOf(value: object): string {
 }
 
 /* oxlint-disable no-restricted-globals -- a point in time is data; the clock is not read */
-export function isDate(value: object): value is Date {
-  return value instanceof Date;
-}
-
 /** Throwing overrides for all `Date` setters. `Object.freeze` alone does not make a date immutable. */
 const throwingSetters: PropertyDescriptorMap = Object.fromEntries(
   Object.getOwnPropertyNames(Date.prototype)

@@ -1,6 +1,8 @@
 /** Deep comparison of plain data, used for schema validation and presence values. */
 import { isTable, type Table } from '../../encoding/immutable-sorted-map.ts';
-import { isDate } from './plain-data.ts';
+import { isDate } from '../../encoding/is-date.ts';
+
+type Fields = Record<string, unknown>;
 
 /**
  * Returns the path of the first difference between two values, such as `.items[2].name`, appended to `path`. Returns
@@ -17,8 +19,21 @@ export function differenceOf(one: unknown, other: unknown, path = ''): string | 
     return firstOf(one.keys(), (i) => differenceOf(one[i], other[i], `${path}[${i}]`));
   }
   if (!isRecord(one) || !isRecord(other)) return path;
-  const keys = new Set([...Object.keys(one), ...Object.keys(other)]);
-  return firstOf(keys, (key) => differenceOf(ownOf(one, key), ownOf(other, key), `${path}.${key}`));
+  return differenceOfRecords(one, other, path);
+}
+
+/** Each command is compared with its schema's output, which shares most fields. Those need no path. */
+function differenceOfRecords(one: Fields, other: Fields, path: string): string | null {
+  const differenceAt = (key: string): string | null => {
+    const field = ownOf(one, key);
+    const otherField = ownOf(other, key);
+    return Object.is(field, otherField) ? null : differenceOf(field, otherField, `${path}.${key}`);
+  };
+  const keys = Object.keys(one);
+  const addedKeys = Object.keys(other).filter(
+    (key, i) => key !== keys[i] && !Object.prototype.propertyIsEnumerable.call(one, key),
+  );
+  return firstOf(keys, differenceAt) ?? firstOf(addedKeys, differenceAt);
 }
 
 function firstOf<Item>(items: Iterable<Item>, find: (item: Item) => string | null): string | null {
@@ -29,11 +44,11 @@ function firstOf<Item>(items: Iterable<Item>, find: (item: Item) => string | nul
   return null;
 }
 
-function ownOf(value: Record<string, unknown>, key: string): unknown {
+function ownOf(value: Fields, key: string): unknown {
   return Object.hasOwn(value, key) ? value[key] : undefined;
 }
 
-function isRecord(value: object): value is Record<string, unknown> {
+function isRecord(value: object): value is Fields {
   return !Array.isArray(value) && !isDate(value) && !(value instanceof Uint8Array) && !isTable(value);
 }
 

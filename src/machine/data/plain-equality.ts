@@ -1,6 +1,6 @@
 /** Compares two states or results exactly, at a cost that depends only on the parts that they do not share. */
 import { isTable, type Table } from '../../encoding/immutable-sorted-map.ts';
-import { isDate } from './plain-data.ts';
+import { isDate } from '../../encoding/is-date.ts';
 import { differenceOf } from './plain-difference.ts';
 
 export function isContainer(value: unknown): value is object {

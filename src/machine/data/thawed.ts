@@ -1,6 +1,6 @@
 /** Copies plain data for the checks of `checkMachine` and development mode. */
 import { isTable, Table } from '../../encoding/immutable-sorted-map.ts';
-import { isDate } from './plain-data.ts';
+import { isDate } from '../../encoding/is-date.ts';
 
 /** Returns a deep copy of `value` that is not frozen. */
 export function thawed(value: unknown): unknown {

@@ -10,7 +10,8 @@ import { recognizeAcrossCopies } from '../../copies.ts';
 import { isTable, readingRows, Table } from '../../encoding/immutable-sorted-map.ts';
 import { isExhaustion, isPinFailure } from './local-failures.ts';
 import { type Replacements, withReplacements } from './replacements.ts';
-import { holdsTables, isCanonical, isDate, withParts } from '../data/plain-data.ts';
+import { isDate } from '../../encoding/is-date.ts';
+import { holdsTables, isCanonical, withParts } from '../data/plain-data.ts';
 import { runRules } from './run-rules.ts';
 
 /** The only field of a marked table that a clone retains. Its value is `'json'` if the entries are retained too. */

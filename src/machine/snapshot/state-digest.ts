@@ -7,7 +7,8 @@
  */
 import { isTable, Table } from '../../encoding/immutable-sorted-map.ts';
 import { repaired } from '../environment/byte-guard.ts';
-import { isDate, knownHashOf, rememberHash } from '../data/plain-data.ts';
+import { isDate } from '../../encoding/is-date.ts';
+import { knownHashOf, rememberHash } from '../data/plain-data.ts';
 
 /** An incremental computation of a state's checksum. */
 export interface DigestWork {

@@ -2,7 +2,7 @@
 import { Script } from 'node:vm';
 import { isTable } from '../../../src/encoding/immutable-sorted-map.ts';
 import { randomSeedAt } from '../../../src/machine/machine.ts';
-import { isDate } from '../../../src/machine/data/plain-data.ts';
+import { isDate } from '../../../src/encoding/is-date.ts';
 import type { Seal } from '../../../src/machine/environment/seal.ts';
 import type { AnyLogged, Counterexample } from './shrink.ts';
 
