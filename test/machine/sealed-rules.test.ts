@@ -1,4 +1,5 @@
 /** What sealed rules see: the group's zone and locale, and the other clocks and sources of randomness. */
+import { setImmediate } from 'node:timers/promises';
 import rfdc from 'rfdc';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { hostRegion, regionSignature } from '../../src/machine/environment/host-region.ts';
@@ -49,6 +50,17 @@ describe('C33 the region of a group', () => {
     expect(run(read, berlin).state).toEqual([1, false]);
     vi.stubEnv('TZ', 'Europe/Berlin');
     expect(run(read, berlin).state).toEqual([1, true]);
+  });
+
+  test("samples the host's locale once for a task, and notices a change in the next", async ({ onTestFinished }) => {
+    const format = vi.spyOn(Number.prototype, 'toLocaleString').mockReturnValue('-1,234,567.5');
+    onTestFinished(() => format.mockRestore());
+    const before = regionSignature();
+    expect(regionSignature()).toBe(before);
+    expect(format).toHaveBeenCalledOnce();
+    await setImmediate();
+    format.mockReturnValue('-1.234.567,5');
+    expect(regionSignature()).not.toBe(before);
   });
 
   test('notices each change of the host to a zone with other offsets in 2030', fullTier, () => {

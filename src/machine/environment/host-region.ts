@@ -27,6 +27,22 @@ export function hostRegion(): GroupRegion {
   return { timeZone: acceptedZone(timeZone), locale: isAccepted ? locale : 'en-US' };
 }
 
+/** Null in a new task. An emulated region has another `method`, and says nothing about the host. */
+let localeSample: { readonly method: unknown; readonly text: string } | null = null;
+
+/**
+ * Returns a text that changes with the host's locale. In Chromium, that costs more than an ordinary command. A locale
+ * changes only between tasks, so one sample serves until the microtasks that are queued now have run.
+ */
+function localeSignature(): string {
+  const method: unknown = Reflect.get(Number.prototype, 'toLocaleString');
+  if (localeSample !== null && localeSample.method === method) return localeSample.text;
+  // Fake timers can hold back `queueMicrotask`, but not a promise.
+  void Promise.resolve().then(() => (localeSample = null));
+  localeSample = { method, text: (-1_234_567.5).toLocaleString() };
+  return localeSample.text;
+}
+
 /**
  * Returns a text that changes with the host's region, and costs far less than asking `Intl` for its name. Before time
  * zones, each city had its own offset, to the second, so 1800 tells apart zones that agree today.
@@ -35,7 +51,7 @@ export function regionSignature(): string {
   const instants = [new Date(1800, 0), new Date(1995, 0), new Date(2030, 0), new Date(2030, 6)].map((date) =>
     date.getTime(),
   );
-  return `${instants.join()} ${(-1_234_567.5).toLocaleString()}`;
+  return `${instants.join()} ${localeSignature()}`;
 }
 
 let known: { readonly signature: string; readonly region: Partial<GroupRegion> } | undefined;
