@@ -7,7 +7,7 @@ import { convertPayload } from '../define/command-conversion.ts';
 import { bodyAt, decodePayload } from '../log/log-command.ts';
 import type { CommandOutcome, LogPosition, MachineDefinition, MachineInstance } from '../machine.ts';
 import type { Seal } from '../environment/seal.ts';
-import { inBatch } from '../environment/rules-batch.ts';
+import { inBatch, inBatchOf } from '../environment/rules-batch.ts';
 import { runRules } from '../environment/run-rules.ts';
 import { type GuessedCommand, type GuessedRun, runGuessed } from './guessed-run.ts';
 import { differenceOfSecondRun } from './second-run.ts';
@@ -108,6 +108,11 @@ export class OptimisticPreview<State> {
       if (command === null) return notPreviewed;
       return this.#predict(command, runGuessed(this.#instance, command), isClockDoubtful);
     });
+  }
+
+  /** Runs an action that calls `apply` for several commands. See `rules-batch.ts`. */
+  inBatch(action: () => void): void {
+    inBatchOf(this.#instance, action);
   }
 
   /**

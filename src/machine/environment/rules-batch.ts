@@ -32,6 +32,12 @@ export function inBatch<Value>(action: () => Value): Value {
   }
 }
 
+/** Like `inBatch`, unless the checks of development mode wrap the instance: they would restore in the wrong order. */
+export function inBatchOf({ inner }: { readonly inner?: unknown }, action: () => void): void {
+  if (inner === undefined) inBatch(action);
+  else action();
+}
+
 /** Undoes the replacements that a batch has kept. Its next command installs them again. */
 export function restoreGlobals(): void {
   const replacements = kept?.replacements;

@@ -173,13 +173,15 @@ export class OptimisticState<State> {
   #append({ index, preview, tried }: PreviewedState<State>, added: readonly ProposalHandle[]): void {
     const { author } = this;
     const { entries } = this.#init.seal.expected;
-    for (const proposal of added) {
-      const context = this.positionOf(proposal, index + entries + 1 + tried.length);
-      const isDoubtful = this.#server?.isDoubtful;
-      const { outcome, isCertain } =
-        author === null ? notPreviewed : preview.apply(proposal.payload, { ...context, author }, isDoubtful);
-      tried.push({ proposal, outcome, isCertain });
-    }
+    preview.inBatch(() => {
+      for (const proposal of added) {
+        const context = this.positionOf(proposal, index + entries + 1 + tried.length);
+        const isDoubtful = this.#server?.isDoubtful;
+        const { outcome, isCertain } =
+          author === null ? notPreviewed : preview.apply(proposal.payload, { ...context, author }, isDoubtful);
+        tried.push({ proposal, outcome, isCertain });
+      }
+    });
   }
 
   /**

@@ -6,6 +6,7 @@ import { expect, test } from 'vitest';
 import type { Index, NodeId } from '../../../src/core/types.ts';
 import { encodeCommand } from '../../../src/machine/log/log-command.ts';
 import { defineMachine } from '../../../src/machine/define/reducer.ts';
+import type { Seal } from '../../../src/machine/environment/seal.ts';
 import { ReplicatedMachine } from '../../../src/machine/replicated-machine.ts';
 import { OptimisticState } from '../../../src/member/commands/optimistic-state.ts';
 import type { ProposalHandle } from '../../../src/member/commands/proposal.ts';
@@ -160,4 +161,38 @@ test('the commands of a user who may not write are not previewed', () => {
   proposer.author = null;
   proposer.propose('a');
   expect([proposer.look(), proposer.outcomes()]).toEqual([{ state: [], tries: 0 }, [null]]);
+});
+
+test('a backlog is predicted with one replacement of the globals, and as its commands are one by one', () => {
+  const replacements = new Set<unknown>();
+  const dice = defineMachine({
+    name: 'dice',
+    initial: [] as readonly unknown[],
+    apply(state, _: null) {
+      replacements.add(Reflect.get(crypto, 'randomUUID'));
+      return { state: [...state, Math.random(), Date.now(), new Date().getHours()], result: null };
+    },
+  });
+  const seal: Seal = { timeZone: 'Asia/Tokyo', locale: 'ja-JP', seed: [1, 2], options: null, index: 0, version: 1 };
+  const payload = encodeCommand(dice, null);
+  const backlog = [1, 2, 3].map((hours) => ({ payload, time: 5, wallTime: hours * 3_600_000 }) as ProposalHandle);
+  const proposals = { list: backlog };
+  const optimistic = new OptimisticState({
+    id: 'me' as NodeId,
+    machine: new ReplicatedMachine(dice),
+    leaderClock: { server: null, timesOf: (proposed) => proposed },
+    seal: { expected: { seal, entries: 0 } },
+    proposals,
+    position: () => ({ index: 0, term: 1 }),
+  });
+  const { random } = Math;
+  const together = optimistic.state;
+  expect([together.length, replacements.size, Math.random]).toEqual([9, 1, random]);
+
+  optimistic.discard();
+  const oneByOne = backlog.map((_, i) => {
+    proposals.list = backlog.slice(0, i + 1);
+    return optimistic.state;
+  });
+  expect([oneByOne.at(-1), replacements.size]).toEqual([together, 4]);
 });
