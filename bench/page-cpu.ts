@@ -3,17 +3,15 @@
  * commands. The baselines are Yjs with y-webrtc and y-indexeddb, and optionally another release. All run
  * at once, so that background load affects them equally.
  */
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import type { AddressInfo } from 'node:net';
 import type { Page } from 'playwright';
-import { WebSocketServer } from 'ws';
 import type { Figure } from '../scripts/shared/figures.ts';
 import { createSignalingServer } from '../signaling-server/index.ts';
 import { benchPage, launch } from './browsers.ts';
 import type { Measure } from './measure.ts';
 import type { Library, PageCpuBench } from './pages/page-cpu.ts';
 import { atEnd, step, wait } from './watchdog.ts';
+import { startYjsSignaling } from './yjs-signaling.ts';
 
 declare const bench: PageCpuBench;
 
@@ -24,21 +22,6 @@ const awakeAfterMs = 8000;
 const maxAwakeSeconds = 45;
 
 type Trios<Value> = Readonly<Record<Library | 'release', Value>>;
-
-/** The signaling protocol of y-webrtc for one room. The server in its package cannot be limited to loopback. */
-async function startYjsSignaling(): Promise<WebSocketServer> {
-  const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
-  server.on('connection', (socket) => {
-    socket.on('message', (data: Buffer) => {
-      const text = data.toString();
-      const { type } = JSON.parse(text) as { readonly type: string };
-      if (type === 'ping') socket.send(JSON.stringify({ type: 'pong' }));
-      if (type === 'publish') for (const client of server.clients) client.send(text);
-    });
-  });
-  await once(server, 'listening');
-  return server;
-}
 
 async function gather(pages: readonly Page[], library: Library, signaling: string): Promise<void> {
   step(`the pages of ${library} to connect`);
@@ -99,8 +82,6 @@ export const pageCpu: Measure = async (report, options) => {
   const signaling = await createSignalingServer({ port: 0 });
   atEnd(() => signaling.close());
   const yjsSignaling = await startYjsSignaling();
-  atEnd(() => yjsSignaling.close());
-  const { port } = yjsSignaling.address() as AddressInfo;
   const openTab = await benchPage('page-cpu');
   const pages: Page[] = [];
   while (pages.length < count) pages.push(await openTab(await launch()));
@@ -112,7 +93,7 @@ export const pageCpu: Measure = async (report, options) => {
     await gather(trios.release, 'flotilla', signaling.url);
   }
   await gather(trios.flotilla, 'flotilla', signaling.url);
-  await gather(trios.yjs, 'yjs', `ws://127.0.0.1:${port}`);
+  await gather(trios.yjs, 'yjs', yjsSignaling);
   for (const trio of writing) await startCommands(trio, size);
   for (const trio of writing) await untilApplied(trio, size);
 

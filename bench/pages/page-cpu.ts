@@ -44,20 +44,12 @@ async function openFlotilla(signaling: string, invite: string | null): Promise<S
 }
 
 async function openYjs(signaling: string, invite: string | null): Promise<SharedMap> {
-  const { Doc } = await import('yjs');
-  const { IndexeddbPersistence } = await import('y-indexeddb');
-  const { WebrtcProvider } = await import('y-webrtc');
-  const room = invite ?? crypto.randomUUID();
-  const shared = new Doc();
-  const map = shared.getMap<number>();
-  await new IndexeddbPersistence(room, shared).whenSynced;
-  const provider = new WebrtcProvider(room, shared, {
-    signaling: [signaling],
-    peerOpts: { config: { iceServers: [] } },
-  });
+  const { openYjsPeer } = await import('./yjs-peer.ts');
+  const { doc, room, pages } = await openYjsPeer(signaling, invite);
+  const map = doc.getMap<number>();
   return {
     invite: room,
-    pages: () => 1 + [...(provider.room?.webrtcConns.values() ?? [])].filter(({ connected }) => connected).length,
+    pages,
     set: (key, value) => void map.set(key, value),
     values: () => [...map.values()],
   };
