@@ -60,9 +60,14 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     about: 'CPU time of one more `submit` with 9,500 changes waiting. Baseline: 100 changes',
     load: async () => (await import('./backlog.ts')).backlog,
   },
-  seal: {
-    about: "Time to apply a sealed command, in the group's time zone and in another. Baseline: an unsealed group",
-    load: async () => (await import('./seal.ts')).seal,
+  'application entry': {
+    about:
+      "CPU time of a sealed entry in a batch, in the group's time zone and in another. Baseline: the reducer alone",
+    load: async () => (await import('./application/entry.ts')).entry,
+  },
+  'application submit': {
+    about: 'CPU time of three pages for one `submit` until it is saved, with its receipt. Baseline: Yjs',
+    load: async () => (await import('./application/submit.ts')).submit,
   },
   startup: {
     about: 'CPU time to open a stored group of 9,000 commands. Baseline: 10 commands',

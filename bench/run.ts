@@ -20,7 +20,7 @@ ${Object.entries(benchmarks)
   .map(([title, { about }]) => `  ${title.padEnd(20)} ${about}`)
   .join('\n')}
 
-Without a case, board, failover, first-load and wan run all of their cases. wan needs root.
+Without a case, application, board, failover, first-load and wan run all of their cases. wan needs root.
 The exit status is 1 if the benchmark fails, 2 for an invalid option, and ${unavailable} if this machine cannot run it.`;
 
 const program = command('npm run bench --', description)
