@@ -20,6 +20,8 @@ const withMirror = {
   },
   migrations: [{ tag: 'v1', new_sqlite_classes: ['GroupObject', 'Mirror'] }],
 };
+/** Cloudflare's limit. By default, workerd has none. */
+const isolateMemoryMb = 128;
 const bundles = new Map<string, string>();
 
 /** Bundles a Worker from the sources, as wrangler does: only Node's own modules stay external. */
@@ -86,6 +88,7 @@ export class Workerd {
     if (this.#inspectorPort !== undefined) options.push('--inspector-addr', `127.0.0.1:${this.#inspectorPort}`);
     const started = spawn(join(tools, '../workerd/bin/workerd'), ['serve', 'wrangler.json', ...options], {
       cwd: this.#folder,
+      env: { ...process.env, WORKERD_ISOLATE_MEMORY_MB: String(isolateMemoryMb) },
       stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
     });
     this.#process = started;
