@@ -5,13 +5,14 @@ import type { AnyMachine } from '../host/feature.ts';
 import type { OpeningOptions } from '../host/opening-options.ts';
 import { serverKeyOf } from '../identity/invite.ts';
 import type { BrowserHostOptions } from './browser-host.ts';
+import { loadMathFor } from './page-math.ts';
 
 export interface PreloadOptions
   extends
     Pick<OpeningOptions<unknown>, 'compression' | 'history' | 'logger'>,
     Partial<Pick<BrowserHostOptions, 'webrtc'>> {
   readonly server?: string;
-  readonly machine: Pick<AnyMachine, 'name' | 'hasPeople'>;
+  readonly machine: Pick<AnyMachine, 'name' | 'hasPeople' | 'canBeStrict'>;
 }
 
 /**
@@ -23,7 +24,7 @@ export function preload(
   signaling: string | null,
 ): void {
   const usesSimplePeer = signaling !== null && webrtc !== 'bare' && typeof RTCPeerConnection !== 'undefined';
-  const downloads: Promise<unknown>[] = [import('./page-links.ts')];
+  const downloads: Promise<unknown>[] = [import('./page-links.ts'), loadMathFor(machine)];
   if (needsAccessControl(machine)) downloads.push(pageCode.accessControl());
   if (server !== undefined || serverKeyOf(signaling) !== null) downloads.push(pageCode.server());
   if (compression === true) downloads.push(pageCode.compression());

@@ -17,6 +17,8 @@ import { NotPlain } from '../machine/data/plain-data.ts';
 import { differenceOf } from '../machine/data/plain-difference.ts';
 import type { ReducerMachine } from '../machine/define/reducer.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
+import { provideMath } from '../machine/environment/math-code.ts';
+import { portableMath } from '../machine/environment/portable-math.ts';
 import { testSeal } from '../machine/environment/test-seal.ts';
 import {
   checksumOf,
@@ -125,6 +127,7 @@ export function checkMachine<State, Command, Result>(
 ): MachineReport {
   validateMachine(machine, 'machine');
   aHistory(commands, 'commands');
+  provideMath(portableMath);
   return runRules({ seal: testSeal(machine) }, () => checkAll(machine, commands));
 }
 

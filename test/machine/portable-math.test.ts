@@ -2,12 +2,13 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
+import type { ApproximatedName } from '../../src/machine/environment/approximated-math.ts';
 import { portableMath } from '../../src/machine/environment/portable-math.ts';
 
 type MathFunction = (...operands: number[]) => number;
 
 const names = Object.keys(portableMath);
-const portable = (name: string): MathFunction => portableMath[name] ?? expect.fail(name);
+const portable = (name: string): MathFunction => portableMath[name as ApproximatedName];
 const builtIn = (name: string): MathFunction => Reflect.get(Math, name) as MathFunction;
 const hasTwo = (name: string): boolean => ['atan2', 'hypot', 'pow'].includes(name);
 

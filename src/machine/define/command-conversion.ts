@@ -3,6 +3,7 @@
  * Members apply the log unconverted, as every release has done.
  */
 import { RaftError } from '../../errors.ts';
+import { isMissingMath } from '../environment/math-code.ts';
 import { reasonOf } from '../log/committed-command.ts';
 import { decodePayload, encodePayload } from '../log/log-command.ts';
 import type { MachineDefinition } from '../machine.ts';
@@ -32,7 +33,8 @@ export function chain(first: Conversion | null, second: Conversion | null): Conv
 /**
  * Converts an encoded command to `running`, the machine version that the group runs. Other kinds of payload are
  * returned unchanged.
- * @returns the payload, or a COMMAND_OUTDATED or VERSION_NOT_IN_FORCE error if the command cannot be converted
+ * @returns the payload, or a COMMAND_OUTDATED or VERSION_NOT_IN_FORCE error if the command cannot be converted;
+ *   MACHINE_EXHAUSTED if only this page cannot
  */
 export function convertPayload(
   machine: Pick<MachineDefinition<unknown, unknown, unknown>, 'conversion' | 'fingerprint'>,
@@ -49,7 +51,7 @@ export function convertPayload(
     const isSame = body === payload.body && payload.version === running;
     return isSame ? bytes : encodePayload({ kind: 'command', version: running, body });
   } catch (cause) {
-    if (cause instanceof RaftError && cause.code === 'TOO_LARGE') return cause;
+    if (isMissingMath(cause) || (cause instanceof RaftError && cause.code === 'TOO_LARGE')) return cause;
     return notConvertible(payload.version, running, cause);
   }
 }

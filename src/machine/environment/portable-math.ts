@@ -25,6 +25,7 @@ import sin from '@stdlib/math-base-special-sin';
 import sinh from '@stdlib/math-base-special-sinh';
 import tan from '@stdlib/math-base-special-tan';
 import tanh from '@stdlib/math-base-special-tanh';
+import type { PortableMath } from './approximated-math.ts';
 
 /** From here on, the packages' `cosh` and `sinh` can overflow although the result is finite. */
 const nearOverflow = 709;
@@ -50,8 +51,7 @@ function length(...sides: number[]): number {
   return sides.reduce((sum, side) => hypot(sum, side), 0);
 }
 
-/** The functions by their names in `Math`. They take numbers, and convert nothing. */
-export const portableMath: Readonly<Record<string, (...operands: number[]) => number>> = {
+export const portableMath: PortableMath = {
   acos,
   acosh,
   asin,

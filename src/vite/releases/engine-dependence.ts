@@ -2,12 +2,12 @@
  * Finds what a seal cannot make equal in all browsers, because it replaces neither operators nor values that a module
  * has computed while it loaded: `**`, an approximated function of `Math`, a saved `Temporal.Now`, and a formatter.
  */
-import { portableMath } from '../../machine/environment/portable-math.ts';
+import { approximatedNames } from '../../machine/environment/approximated-math.ts';
 import { intlServices } from '../../machine/environment/regional-intl.ts';
 import { type CodeFlow, isCall, keyOf } from './code-flow.ts';
 import { child, children, type Node } from './syntax.ts';
 
-const approximated = new Set(Object.keys(portableMath).map((name) => `Math.${name}`));
+const approximated = new Set(approximatedNames.map((name) => `Math.${name}`));
 const formatters = new Set(intlServices.map((name) => `Intl.${name}`));
 
 const insideRules = 'inside `apply`, or in a function that it calls';
