@@ -60,8 +60,8 @@ function createPlugin(settings: ReleaseSettings, isWorker = false): ReleasesPlug
       const { prepareBuild } = await import('./released-build.ts');
       build = await prepareBuild(config, settings, async (...given) => (await this.resolve(...given))?.id, isWorker);
     },
-    transform(code: string, id: string): object | null {
-      const edited = build.transform(code, id);
+    transform(code: string, id: string, options?: { readonly ssr?: boolean }): object | null {
+      const edited = build.transform(code, id, !isWorker && options?.ssr !== true);
       return edited === null ? null : { code: edited, map: null };
     },
     buildEnd(error?: Error): void {
