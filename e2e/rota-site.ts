@@ -44,11 +44,11 @@ export class RotaSite {
   }
 
   /** Answers the question that the next release of JavaScript without a schema would ask. */
-  keepCommands(): void {
+  keepCommands(conversions = 'export function revertCommand(command) { return command; }'): void {
     const folder = join(this.#root, 'releases');
     const newest = readdirSync(folder).filter(isId).sort().at(-1);
-    mkdirSync(join(folder, 'next'));
-    writeFileSync(join(folder, `next/from-${newest}.js`), 'export function revertCommand(command) { return command; }');
+    mkdirSync(join(folder, 'next'), { recursive: true });
+    writeFileSync(join(folder, `next/from-${newest}.js`), conversions);
   }
 
   /** Releases the rules, and makes a production build with this name. */

@@ -1,0 +1,23 @@
+import { defineMachine, openFromUrl, trackSync } from 'flotilla';
+import { machine } from './rules.js';
+
+// Stands for an engine that rounds in its own way.
+Math.sin = () => 0.5;
+
+const unreleased = defineMachine({ name: 'waves', initial: [], apply: () => ({ state: [Math.sin(1)], result: null }) });
+const chosen = location.search === '?unreleased' ? unreleased : machine;
+
+const opened = openFromUrl({ machine: chosen, signaling: '/signaling', iceServers: [], outbox: true });
+const outcomeOf = (call) =>
+  opened.then(call).then(
+    () => 'done',
+    ({ code }) => code,
+  );
+
+globalThis.numbers = {
+  propose: (command) => outcomeOf((group) => group.propose(command)),
+  send: (command) => opened.then((group) => void group.propose(command).catch(() => undefined)),
+  submit: (command) => opened.then((group) => trackSync(group).submit(command).error?.code),
+  barrier: () => outcomeOf((group) => group.barrier()),
+  state: () => opened.then((group) => group.state),
+};
