@@ -74,3 +74,16 @@ describe('an optimistic preview', () => {
     expect(machine.state).toEqual([1000, 1200]);
   });
 });
+
+test('a preview applies a reducer that copies its context into the state, as the log does', () => {
+  const copying = defineMachine({
+    name: 'copying',
+    initial: {},
+    apply: (_, __: null, context) => ({ state: { ...context }, result: null }),
+  });
+  const machine = new ReplicatedMachine(copying);
+  const preview = machine.preview();
+  expect(preview.apply(machine.commands.encodeProposal(null), place).outcome?.kind).toBe('applied');
+  machine.apply(commandEntry(copying, null, { index: 1 }));
+  expect(Object.keys(preview.state)).toEqual(Object.keys(machine.state));
+});

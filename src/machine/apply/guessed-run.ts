@@ -3,6 +3,8 @@
  * `optimistic-preview.ts` calls it within `runRules`.
  */
 import type { Random } from '../../core/random.ts';
+import type { Index, NodeId, Term } from '../../core/types.ts';
+import type { Author } from '../author.ts';
 import { ByteWrite } from '../environment/byte-guard.ts';
 import { isExhaustion, isPinFailure } from '../environment/local-failures.ts';
 import { currentSeal, drawCount } from '../environment/rules-scope.ts';
@@ -22,7 +24,8 @@ export interface GuessedCommand {
   readonly position: LogPosition;
 }
 
-type Guess = 'index' | 'term' | 'time' | 'wallTime';
+const guesses = ['index', 'term', 'time', 'wallTime'] as const;
+type Guess = (typeof guesses)[number];
 
 export interface GuessedRun {
   /** Null if the machine could not run the command. */
@@ -31,38 +34,53 @@ export interface GuessedRun {
   readonly reads: Readonly<Record<Guess | 'random', boolean>>;
 }
 
-export function runGuessed(
-  instance: MachineInstance<unknown, unknown>,
-  { body, version, position }: GuessedCommand,
-): GuessedRun {
+/** Not a private field, because a reducer may read its context through a proxy. */
+const readGuess = Symbol('readGuess');
+
+/** All contexts share these getters, and so have one shape in the engine. */
+const guessGetters: PropertyDescriptorMap = Object.fromEntries(
+  guesses.map((name) => {
+    function get(this: { [readGuess](name: Guess): number }): number {
+      return this[readGuess](name);
+    }
+    return [name, { get, enumerable: true }];
+  }),
+);
+
+/** Has the enumerable fields of a `CommandContext`, in their order, because a reducer may copy them into the state. */
+class GuessedContext implements ApplyContext {
+  declare readonly index: Index;
+  declare readonly term: Term;
+  declare readonly time: number;
+  declare readonly wallTime: number;
+  declare readonly proposer: NodeId;
+  declare readonly version: number;
+  declare readonly author: Author | undefined;
+  readonly #position: LogPosition;
+  #random: Random | null = null;
+
+  constructor({ position, version }: GuessedCommand, read: (name: Guess) => number) {
+    this.#position = position;
+    Object.defineProperty(this, readGuess, { value: read });
+    Object.defineProperties(this, guessGetters);
+    this.proposer = position.proposer;
+    this.version = version;
+    this.author = position.author;
+  }
+
+  get random(): Random {
+    return (this.#random ??= randomAt(this.#position.index, this.#position.term));
+  }
+}
+
+export function runGuessed(instance: MachineInstance<unknown, unknown>, command: GuessedCommand): GuessedRun {
   const reads = { index: false, term: false, time: false, wallTime: false, random: false };
-  const read = (name: Guess): number => {
+  const context = new GuessedContext(command, (name) => {
     reads[name] = true;
-    return position[name];
-  };
-  let random: Random | null = null;
-  const context: ApplyContext = {
-    get index() {
-      return read('index');
-    },
-    proposer: position.proposer,
-    author: position.author,
-    version,
-    get term() {
-      return read('term');
-    },
-    get time() {
-      return read('time');
-    },
-    get wallTime() {
-      return read('wallTime');
-    },
-    get random() {
-      return (random ??= randomAt(position.index, position.term));
-    },
-  };
+    return command.position[name];
+  });
   const drawsBefore = drawCount();
-  const outcome = outcomeOf(instance, body, context);
+  const outcome = outcomeOf(instance, command.body, context);
   reads.random = drawCount() !== drawsBefore;
   return { outcome, reads };
 }
