@@ -1,12 +1,19 @@
 /** Implements `useDraftValues`: keeps a deep ref and a form's draft equal. */
 import { effectScope, type Ref, ref, watch } from 'vue';
 import { validator } from '../arguments.ts';
+import { formInternals } from '../sync/drafts/form-internals.ts';
 import type { FormDraft } from '../sync/drafts/form-types.ts';
 import { copyValues, type FormValues, isSame } from '../sync/drafts/form-values.ts';
 import { reactivity } from './reactivity.ts';
 
 type Draft = FormDraft<FormValues>;
 type Values = Record<string, unknown>;
+
+/**
+ * How many writes in a row are stored one by one. Each copies the whole form, and a sort or a loop writes to every row,
+ * so the rest of a bulk edit is stored once: in a microtask, or before the draft is next used.
+ */
+const maxEagerWrites = 32;
 
 const validateDraft = validator('the result of `formDraft`', (given) => {
   const { set, subscribe, getSnapshot } = given as Partial<Draft>;
@@ -29,6 +36,30 @@ function connect(draft: Draft, values: Ref<Values | undefined>): () => void {
   let edited = agreed;
   let isShowing = false;
   values.value = copyValues(agreed);
+  const mirrors = formInternals.get(draft)?.mirrors;
+  const pausing = reactivity.signal();
+  let isPaused = false;
+  let writes = 0;
+
+  function countWrite(): void {
+    if (writes++ === 0) queueMicrotask(endBulkEdit);
+    // A second component would edit outdated values.
+    if (writes < maxEagerWrites || mirrors?.size !== 1) return;
+    isPaused = true;
+    pausing.trigger();
+  }
+
+  function endBulkEdit(): void {
+    writes = 0;
+    flush();
+  }
+
+  function flush(): void {
+    if (!isPaused) return;
+    isPaused = false;
+    writes = 0;
+    pausing.trigger();
+  }
 
   function store(): void {
     const changes = changesOf(agreed, edited);
@@ -52,6 +83,7 @@ function connect(draft: Draft, values: Ref<Values | undefined>): () => void {
       isShowing = false;
     }
     // A synchronous watcher of the application may have edited the form meanwhile.
+    flush();
     store();
   }
 
@@ -60,18 +92,26 @@ function connect(draft: Draft, values: Ref<Values | undefined>): () => void {
   // The watcher is synchronous, so that a handler can edit the form and then submit or discard it.
   scope.run(() =>
     watch(
-      () => copyValues(values.value),
+      () => {
+        pausing.track();
+        return isPaused ? undefined : copyValues(values.value);
+      },
       (current: FormValues | undefined) => {
-        // Vue has reported that the values are no JSON data.
+        // The watcher is paused, or Vue has reported that the values are no JSON data.
         if (current === undefined) return;
         edited = current;
         if (!isShowing) store();
+        countWrite();
       },
       { flush: 'sync' },
     ),
   );
   const unsubscribe = draft.subscribe(show);
+  const mirror = { flush };
+  mirrors?.add(mirror);
   return () => {
+    flush();
+    mirrors?.delete(mirror);
     scope.stop();
     unsubscribe();
   };

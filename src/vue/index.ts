@@ -200,8 +200,9 @@ export function useSyncStatus<State, Command, Result, Value>(
 }
 
 /**
- * Returns the values of a `formDraft` as a deep ref, for `v-model`. Every change of them is stored at once, and they
- * follow the draft when it is restored, submitted, discarded or filled by "Edit".
+ * Returns the values of a `formDraft` as a deep ref, for `v-model`. The draft has every change of them at once, and
+ * they follow it when it is restored, submitted, discarded or filled by "Edit". Its subscribers hear of the end of a
+ * bulk edit, such as a sort, in a microtask.
  * @throws RaftError INVALID_ARGUMENT
  */
 export function useDraftValues<Values, Command, Result>(

@@ -1,5 +1,5 @@
 /** `useDraftValues` on real drafts. `e2e/form-lists.spec.ts` renders such forms, also in Svelte and React. */
-import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createSSRApp, effectScope, h, type MaybeRefOrGetter, type Ref, shallowRef, watch } from 'vue';
 import { renderToString } from 'vue/server-renderer';
 import { applyEdit, initial, randomEdit, rowOf, type Values } from './form-edits.ts';
@@ -108,6 +108,75 @@ test('stores a new object and a deleted value, and empties the form on `submit`'
   expect(draft.getSnapshot()).toEqual({ ...initial, note: 'Late', other: 2 });
   draft.submit('Ann');
   expect(form.value).toEqual(initial);
+});
+
+describe('a bulk edit', () => {
+  const rowsOf = (count: number) => Array.from({ length: count }, (_, i) => rowOf(String(i)));
+  const reversed = rowsOf(100).toReversed();
+
+  /** Reverses a list in place, which writes to every row. `stored` is a subscriber of the draft. */
+  function afterReversal(count = 100) {
+    const draft = draftOf(tab, `order ${count}`);
+    draft.set({ rows: rowsOf(count) });
+    const source = shallowRef(draft);
+    const scope = effectScope();
+    onTestFinished(() => scope.stop());
+    const form = scope.run(() => useDraftValues(source)) ?? expect.unreachable();
+    const stored = vi.fn<(values: Values) => void>();
+    draft.subscribe(stored);
+    form.value.rows.reverse();
+    return { draft, form, source, scope, stored };
+  }
+
+  test('stores a long list no more often than a short one', async () => {
+    const short = afterReversal(40);
+    const long = afterReversal(400);
+    await Promise.resolve();
+    expect(long.stored.mock.lastCall?.[0].rows).toEqual(rowsOf(400).toReversed());
+    expect(long.stored.mock.calls.length).toBe(short.stored.mock.calls.length);
+    long.form.value.note = 'Later';
+    expect(long.stored.mock.lastCall?.[0].note).toBe('Later');
+  });
+
+  const endings: Record<string, (edited: ReturnType<typeof afterReversal>) => unknown> = {
+    'a read': ({ draft }) => draft.getSnapshot(),
+    'a new subscriber': ({ draft }) => draft.subscribe(() => undefined),
+    '`set`': ({ draft }) => draft.set({ note: 'Late' }),
+    'an unmount': ({ scope }) => scope.stop(),
+    'a change of the draft': ({ source }) => (source.value = draftOf(tab, 'other')),
+  };
+  test.for(Object.entries(endings))('is stored by %s in the same handler', ([, end]) => {
+    const edited = afterReversal();
+    end(edited);
+    expect(edited.stored.mock.lastCall?.[0].rows).toEqual(reversed);
+  });
+
+  test.for(['submit', 'discard'] as const)('does not come back after `%s`', async (method) => {
+    const { draft, form } = afterReversal();
+    draft[method]('Ann');
+    expect(form.value).toEqual(initial);
+    await settle();
+    expect([form.value, draft.getSnapshot()]).toEqual([initial, initial]);
+  });
+
+  test('reaches a second component at once', () => {
+    const { draft, form } = afterReversal();
+    const second = mounted(draft);
+    expect(second.value.rows).toEqual(reversed);
+    form.value.rows.reverse();
+    expect(second.value.rows).toEqual(rowsOf(100));
+  });
+
+  test('by the draft shows all values, and stores what a synchronous watcher adds', () => {
+    const draft = draftOf(tab);
+    const form = mounted(draft) as Ref<Values & Record<string, unknown>>;
+    const addNote = (): void => void (form.value.note = 'Filled');
+    onTestFinished(watch(() => form.value.field99, addNote, { flush: 'sync' }));
+    const fields = Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`field${i}`, i]));
+    draft.set(fields);
+    expect(form.value).toEqual({ ...initial, ...fields, note: 'Filled' });
+    expect(draft.getSnapshot()).toEqual(form.value);
+  });
 });
 
 test('a late write to the values of the previous draft reaches no draft', () => {

@@ -113,23 +113,32 @@ export class FormDrafts implements Part, Editor {
   }
 
   #add(name: string, options: Form['options']): Form {
+    const mirrors = new Set<{ flush(): void }>();
+    const afterFlush = <Result>(call: () => Result): Result => {
+      for (const mirror of mirrors) mirror.flush();
+      return call();
+    };
+    const store = this.#held.readers.createStore(name, () => form.snapshot.of(this.#contentOf(form).values));
+    const discard = (): void => {
+      const draft = this.#held.get(name);
+      this.#forgetWithdrawn(form);
+      if (draft !== undefined) void this.#discard(draft);
+    };
     const api: Form['api'] = {
-      ...this.#held.readers.createStore(name, () => form.snapshot.of(this.#contentOf(form).values)),
-      set: (values) => this.#set(form, values),
-      submit: (command, given) => this.#submit(form, command, given),
-      discard: () => {
-        const draft = this.#held.get(name);
-        this.#forgetWithdrawn(form);
-        if (draft !== undefined) void this.#discard(draft);
-      },
+      getSnapshot: () => afterFlush(store.getSnapshot),
+      subscribe: (listener) => afterFlush(() => store.subscribe(listener)),
+      set: (values) => afterFlush(() => this.#set(form, values)),
+      submit: (command, given) => afterFlush(() => this.#submit(form, command, given)),
+      discard: () => afterFlush(discard),
     };
     const snapshot = new FormSnapshot(() => this.#held.readers.notify(name));
     const form: Form = { name, api, snapshot, options: { ...options, initial: copyValues(options.initial) } };
     this.#forms.set(name, form);
     formInternals.set(api, {
       initial: form.options.initial,
-      withdraw: (values) => this.#withdraw(form, values),
+      withdraw: (values) => afterFlush(() => this.#withdraw(form, values)),
       bindings: new Set(),
+      mirrors,
     });
     this.#held.start();
     this.#context.changed();

@@ -1,4 +1,4 @@
-/** What `bindForm` needs of a draft beyond its public functions. `form-drafts.ts` provides it. */
+/** What `bindForm` and `useDraftValues` need of a draft beyond its public functions. `form-drafts.ts` provides it. */
 import type { FormValues } from './form-values.ts';
 
 interface FormInternals {
@@ -10,6 +10,8 @@ interface FormInternals {
   readonly withdraw: (values: FormValues) => void;
   /** The forms that show the draft. `submit` lets each throw if the draft cannot have its input. */
   readonly bindings: Set<{ validate(): void }>;
+  /** The copies that the application edits in place. Each public function lets them store their edits first. */
+  readonly mirrors: Set<{ flush(): void }>;
 }
 
 export const formInternals: WeakMap<object, FormInternals> = /* @__PURE__ */ new WeakMap();

@@ -41,9 +41,16 @@ export function copyValues(given: unknown, earlier: FormValues = {}): FormValues
 
 /** Ignores the order of keys, which form libraries change. */
 export function isSame(one: unknown, other: unknown): boolean {
-  if (isRecord(one) && isRecord(other)) return keysOf(one, other).every((key) => isSame(one[key], other[key]));
-  if (!Array.isArray(one) || !Array.isArray(other)) return one === other;
-  return one.length === other.length && one.every((item, i) => isSame(item, other[i]));
+  if (typeof one !== 'object' || one === other) return one === other;
+  if (Array.isArray(one) && Array.isArray(other)) {
+    return one.length === other.length && one.every((item, i) => isSame(item, other[i]));
+  }
+  if (!isRecord(one) || !isRecord(other)) return false;
+  const isSameAt = (key: string): boolean => isSame(one[key], other[key]);
+  // A keystroke compares the whole form several times, so this builds no union of the keys.
+  return (
+    Object.keys(one).every(isSameAt) && Object.keys(other).every((key) => Object.hasOwn(one, key) || isSameAt(key))
+  );
 }
 
 /** Returns the words that differ from `was`. A changed field without words, such as a checkbox, gives its name. */
