@@ -26,6 +26,11 @@ export type SyncStore = Store<SyncStatus> & Partial<Pick<AnyResult, 'submit' | '
 const isRefused = (cause: Cause | null | undefined): boolean =>
   cause?.kind === 'version-mismatch' && cause.reason === 'page-outdated';
 
+const refusal = (): RaftError =>
+  new RaftError('UPGRADE_REQUIRED', 'the group refuses this release of Flotilla: update the page', {
+    userMessage: 'This page needs an update. Reload it to continue.',
+  });
+
 /**
  * Finds the store for a hook's arguments while rendering, so that a component never sees its previous group's status.
  */
@@ -34,9 +39,8 @@ export class SyncStores {
   #failure: { readonly error: unknown; readonly store: SyncStore } | undefined;
   /** A failure's store keeps its first options, but in React only the latest function knows the user's input. */
   #canReload: SomeOptions['canReload'];
-  readonly #refusal = new RaftError('UPGRADE_REQUIRED', 'the group refuses this release of Flotilla: update the page', {
-    userMessage: 'This page needs an update. Reload it to continue.',
-  });
+  /** Created on demand, because an error captures a stack trace, and each of many rows can call the hook. */
+  #refusal: RaftError | undefined;
 
   /** @throws RaftError INVALID_ARGUMENT */
   of(source: unknown, options: SomeOptions = {}): SyncStore {
@@ -44,7 +48,8 @@ export class SyncStores {
     const given = (source ?? stillOpening) as AnyOpenGroup;
     const status = orInvalid(() => given.status, 'group cannot be read: ');
     // The call keeps waiting, but like a halted page, this one needs another build.
-    if (given.status === 'opening' && isRefused(given.cause)) return this.#afterFailure(this.#refusal, options);
+    if (given.status === 'opening' && isRefused(given.cause))
+      return this.#afterFailure((this.#refusal ??= refusal()), options);
     if (status !== 'failed') this.#failure = undefined;
     if (given.status === 'opening') return this.#whileOpening(given.waiting ?? null, validated);
     // A bare group has no `reopen`, and must not remove the one that another component has given to its tracker.

@@ -24,13 +24,9 @@ const validateTexts: Validator = (given, name) => {
   return callOptions<Record<string, unknown>>(Object.fromEntries(validators))(given, name);
 };
 
-/**
- * Returns a validated copy. `explainFailure` accepts all of these too, so that one object can serve both calls.
- * @throws RaftError INVALID_ARGUMENT
- */
-export function validateSyncOptions(given: SomeOptions): SomeOptions {
+function optionsValidator(): (given: SomeOptions) => SomeOptions {
   type DraftOptions = NonNullable<SomeOptions['drafts']>;
-  const validate = callOptions<SomeOptions>({
+  return callOptions<SomeOptions>({
     noun: text(100),
     texts: validateTexts,
     reopen: validateFunction,
@@ -50,8 +46,13 @@ export function validateSyncOptions(given: SomeOptions): SomeOptions {
     offerLinks: flag,
     linkAddress: validateFunction,
   });
-  return validate(given);
 }
+
+/**
+ * Returns a validated copy. `explainFailure` accepts all of these too, so that one object can serve both calls.
+ * @throws RaftError INVALID_ARGUMENT
+ */
+export const validateSyncOptions: (given: SomeOptions) => SomeOptions = /* @__PURE__ */ optionsValidator();
 
 /**
  * Replaces the options that `given` names; `undefined` restores a default. Returns `earlier` if it names none.

@@ -50,14 +50,13 @@ export class StatusStore<Status extends SyncStatus = SyncStatus> implements Read
   readonly subscribe = (listener: (status: Status) => void): (() => void) => {
     const unsubscribe = derivedStore(this.#observable, (status) => status).subscribe(listener);
     let isSubscribed = true;
-    this.#subscribers++;
-    this.changed();
+    // Only the first and the last subscriber matter to the source. Each of many rows would recompute the status.
+    if (++this.#subscribers === 1) this.changed();
     return () => {
       if (!isSubscribed) return;
       isSubscribed = false;
       unsubscribe();
-      this.#subscribers--;
-      this.changed();
+      if (--this.#subscribers === 0) this.changed();
     };
   };
 
