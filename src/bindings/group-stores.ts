@@ -53,12 +53,24 @@ export const pendingStore = (group: AnyGroup): Store<readonly PendingCommand<unk
   subscribe: (changed) => group.on('pending', changed),
 });
 
+/** A value that changes only with the status, but far less often. Its subscribers hear of its own changes alone. */
+function partOfStatus<Value>(group: AnyGroup, getSnapshot: () => Value): Store<Value> {
+  return {
+    getSnapshot,
+    subscribe(changed) {
+      let reported = getSnapshot();
+      return group.on('status', () => {
+        const before = reported;
+        reported = getSnapshot();
+        if (reported !== before) changed();
+      });
+    },
+  };
+}
+
 export const sameVersions: Versions = { newer: null, pendingUpgrade: null, strandedCommands: 0 };
 
-export const versionsStore = (group: AnyGroup): Store<Versions> => ({
-  getSnapshot: () => group.versions,
-  subscribe: (changed) => group.on('status', changed),
-});
+export const versionsStore = (group: AnyGroup): Store<Versions> => partOfStatus(group, () => group.versions);
 
 export const otherTabsStore = (group: AnyGroup): Store<number> => group.pendingInOtherTabs;
 
@@ -75,5 +87,5 @@ export function usersStore(group: AnyGroup): Store<UsersView> {
     if (me !== view.me || users !== view.users || invites !== view.invites) view = { me, users, people, invites };
     return view;
   };
-  return { getSnapshot, subscribe: (changed) => group.on('status', changed) };
+  return partOfStatus(group, getSnapshot);
 }

@@ -17,13 +17,14 @@ import type { Presence, PresenceSnapshot } from '../group/presence.ts';
 import { type AnyGroup, presenceStore, stateStore, type Store, validateGroup } from './group-stores.ts';
 import { type AnyOpenGroup, OpenAttempt, type Opener, type OpenGroup, stillOpening } from './open-attempt.ts';
 import { hasSameContent } from './same-content.ts';
+import { type Share, SharedSubscriptions, type Signal } from './shared-subscriptions.ts';
 
 /** What a framework provides. The hooks call these methods while a component initializes. */
 export interface Reactivity {
   /** Returns the current value of an argument, which may be a getter or the framework's container. */
   unwrap(given: unknown): unknown;
-  /** Creates a dependency: `trigger` invalidates the computations that have called `track`. */
-  signal(): { readonly track: () => unknown; readonly trigger: () => void };
+  /** Creates a dependency that belongs to no component. The computation that creates it must not track it. */
+  signal(): Signal;
   /** Returns a getter whose readers are invalidated only if the result of `get` changes. */
   memo<Value>(get: () => Value): () => Value;
   /** Calls `changed`, untracked, after the mount and whenever the result of `get` changes. Skipped on a server. */
@@ -79,6 +80,9 @@ interface OpenArguments {
 
 const nobody: PresenceSnapshot<never> = { self: null, others: [], all: [], invalid: [] };
 
+const committedStore = (group: AnyGroup): Store<unknown> => stateStore(group, false);
+const optimisticStore = (group: AnyGroup): Store<unknown> => stateStore(group, true);
+
 /** The groups that have caught up. A component that mounts later must not return to the rendered state. */
 const caughtUp = new WeakSet<AnyGroup>();
 
@@ -105,9 +109,11 @@ function liveStore(group: AnyGroup, isOptimistic: boolean): Store<boolean> {
 
 export class ReactiveHooks {
   readonly #reactivity: Reactivity;
+  readonly #subscriptions: SharedSubscriptions;
 
   constructor(reactivity: Reactivity) {
     this.#reactivity = reactivity;
+    this.#subscriptions = new SharedSubscriptions(() => reactivity.signal());
   }
 
   /** @param isOnServer recognizes the server rendering in which the framework does run `watch` */
@@ -171,7 +177,10 @@ export class ReactiveHooks {
     }, 'group cannot be read: ');
   }
 
-  /** Follows a store of the source's current group. The getter returns `fallback` while there is no group. */
+  /**
+   * Follows a store of the source's current group. The getter returns `fallback` while there is no group.
+   * @param storeOf hooks that pass the same function share one subscription
+   */
   follow<Value, Fallback>(
     source: unknown,
     storeOf: (group: AnyGroup) => Store<Value>,
@@ -179,22 +188,27 @@ export class ReactiveHooks {
   ): () => Value | Fallback {
     const { track, trigger } = this.#reactivity.signal();
     let known: { readonly group: AnyGroup; readonly store: Store<Value> } | undefined;
-    let unsubscribe: (() => void) | undefined;
-    const currentStore = (): Store<Value> | undefined => {
+    let share: Share | undefined;
+    const current = (): typeof known => {
       const group = this.groupIn(source);
       if (known?.group !== group) known = group && { group, store: storeOf(group) };
-      return known?.store;
+      return known;
     };
-    this.#reactivity.watch(currentStore, (store) => {
-      unsubscribe?.();
-      unsubscribe = store?.subscribe(trigger);
-      // The value may have changed between the first render and this subscription.
+    const release = (): void => {
+      share?.release();
+      share = undefined;
+    };
+    this.#reactivity.watch(current, (followed) => {
+      release();
+      share = followed && this.#subscriptions.join(followed.group, storeOf, followed.store);
+      // The readers must track the subscription, and the value may have changed since the first render.
       trigger();
     });
-    this.#reactivity.onDispose(() => unsubscribe?.());
+    this.#reactivity.onDispose(release);
     return () => {
       track();
-      const store = currentStore();
+      share?.track();
+      const store = current()?.store;
       return store === undefined ? fallback : store.getSnapshot();
     };
   }
@@ -202,7 +216,7 @@ export class ReactiveHooks {
   replicated(source: unknown, options: object = {}): () => unknown {
     const given: StateOptions<unknown, unknown, unknown> = validateOptions(options);
     const { select, isEqual, optimistic = false, initial } = given;
-    const state = this.follow(source, (group) => stateStore(group, optimistic), undefined);
+    const state = this.follow(source, optimistic ? optimisticStore : committedStore, undefined);
     const isLive =
       initial === undefined ? () => true : this.follow(source, (group) => liveStore(group, optimistic), false);
     const whole = (): unknown => {

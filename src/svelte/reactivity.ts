@@ -1,6 +1,6 @@
 /** Connects the shared hooks to Svelte's reactivity. It uses no runes, so the package needs no Svelte compiler. */
 import { onDestroy, onMount, tick, untrack } from 'svelte';
-import { createSubscriber } from 'svelte/reactivity';
+import { SvelteMap } from 'svelte/reactivity';
 import { toStore } from 'svelte/store';
 import { orInvalid } from '../arguments.ts';
 import type { Reactivity } from '../bindings/reactive-hooks.ts';
@@ -27,6 +27,9 @@ function outcomeOf<Value>(get: () => Value): Outcome<Value> {
   }
 }
 
+const isSameValue = <Value>(one: Outcome<Value> | null, other: Outcome<Value>): boolean =>
+  one !== null && 'value' in one && 'value' in other && Object.is(one.value, other.value);
+
 function rethrow(error: unknown): never {
   throw error;
 }
@@ -36,18 +39,21 @@ function rethrow(error: unknown): never {
  * its item. An error there would stop all of Svelte's updates, so `failed` gets it only if it outlasts the update.
  */
 function watch<Value>(get: () => Value, changed: (value: Value) => void, failed: (error: unknown) => void): void {
-  let last: Outcome<Value> | null = null;
   onMount(() => {
-    const unsubscribe = toStore(() => outcomeOf(get)).subscribe((outcome) => {
-      const before = last;
+    let last: Outcome<Value> | null = null;
+    let changes = 0;
+    // A store reports every object as changed, so this one holds a number.
+    const store = toStore(() => {
+      const outcome = outcomeOf(get);
+      if (!isSameValue(last, outcome)) changes++;
       last = outcome;
-      if ('error' in outcome) {
-        void tick().then(() => last === outcome && failed(outcome.error));
-        return;
-      }
-      // A store reports every object as changed.
-      if (before !== null && 'value' in before && Object.is(before.value, outcome.value)) return;
-      untrack(() => changed(outcome.value));
+      return changes;
+    });
+    const unsubscribe = store.subscribe(() => {
+      const outcome = last;
+      if (outcome === null) return;
+      if ('value' in outcome) untrack(() => changed(outcome.value));
+      else void tick().then(() => last === outcome && failed(outcome.error));
     });
     return () => {
       last = null;
@@ -56,7 +62,12 @@ function watch<Value>(get: () => Value, changed: (value: Value) => void, failed:
   });
 }
 
-/** While `get` throws in a component that may be about to be removed, its readers keep the previous value. */
+/**
+ * A change evaluates `get` once, in the watcher, and wakes the readers only if the result differs. A read evaluates it
+ * too, because a prop may have changed since the watcher ran, which only a compiled `$derived` could tell.
+ *
+ * While `get` throws in a component that may be about to be removed, its readers keep the previous value.
+ */
 function memo<Value>(get: () => Value): () => Value {
   const { track, trigger } = reactivity.signal();
   let previous: { readonly value: Value } | null = null;
@@ -85,9 +96,10 @@ export const reactivity: Reactivity = {
     return typeof given === 'function' ? (given as () => unknown)() : given;
   },
   signal() {
-    let invalidate = (): void => undefined;
-    const track = createSubscriber((update) => void (invalidate = update));
-    return { track, trigger: () => untrack(invalidate) };
+    // `createSubscriber` would create and destroy an effect for every read.
+    let version = 0;
+    const state = new SvelteMap([['version', version]]);
+    return { track: () => state.get('version'), trigger: () => void untrack(() => state.set('version', ++version)) };
   },
   memo,
   watch: (get, changed) => watch(get, changed, rethrow),
