@@ -69,6 +69,14 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     about: 'CPU time of three pages for one `submit` until it is saved, with its receipt. Baseline: Yjs',
     load: async () => (await import('./application/submit.ts')).submit,
   },
+  'application rows': {
+    about: 'CPU time of a change with a selector in each of 1,000 rows. Baselines: React, and a plain store',
+    load: async () => (await import('./application/rows.ts')).rows,
+  },
+  'application hooks': {
+    about: 'CPU time of each hook in 200 and 2,000 rows, in Vue and Svelte. Baseline: React',
+    load: async () => (await import('./application/rows.ts')).hooks,
+  },
   startup: {
     about: 'CPU time to open a stored group of 9,000 commands. Baseline: 10 commands',
     load: async () => (await import('./startup.ts')).startup,

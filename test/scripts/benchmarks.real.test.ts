@@ -41,6 +41,15 @@ const expected: Readonly<Record<string, readonly string[]>> = {
   backlog: ['backlog.submit/floor'],
   'application entry': ['application.entry.{own-zone,other-zone}/floor'],
   'application submit': ['application.submit.{one-writer,in-turns}/floor'],
+  'application rows': [
+    'application.10.plain.{mount,edit,unmount}.{react,vue/floor,svelte/floor}',
+    'application.10.state.{mount,submit,unmount}.{react,vue/floor,svelte/floor}',
+  ],
+  'application hooks': [
+    'application.10.{state,predictions,presence,connection,users,status}.{mount,unmount}.{react,vue/floor,svelte/floor}',
+    'application.10.{state.undo,presence.visit}.{react,vue/floor,svelte/floor}',
+    'application.10.{state,predictions,connection,users,status}.submit.{react,vue/floor,svelte/floor}',
+  ],
   startup: ['startup.{plain,signed}/floor'],
   'first-load hosted': [`first-load.hosted.${visits}/floor`, 'first-load.hosted.{newcomer,deployed}.size/floor'],
   'first-load p2p': [`first-load.p2p.${visits}/floor`, 'first-load.p2p.{newcomer,deployed}.size/floor'],
