@@ -20,8 +20,8 @@ export function handleCommittedSnapshot(replica: RaftState, message: CommittedSn
 }
 
 /**
- * Retains an append that continues a completely received snapshot, until that is installed (K29). To the leader, this is
- * a delay of the message, or its loss if the snapshot is dropped. Returns false for any other append.
+ * Retains an append that continues a completely received snapshot, until that is installed (K29). To the leader, this
+ * is a delay of the message, or its loss if the snapshot is dropped. Returns false for any other append.
  */
 export function deferAppend({ incoming }: RaftState, message: AppendEntries): boolean {
   if (incoming?.from !== message.from || incoming.term !== message.term) return false;

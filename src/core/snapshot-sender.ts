@@ -97,9 +97,9 @@ export function partRead(replica: RaftState, { to, snapshot, offset }: SnapshotR
 }
 
 /**
- * Sends the committed entries after a newcomer's snapshot right behind its last chunk (K29). They include its admission,
- * which would otherwise take another round trip. Flow control ignores this one append: if it is lost, the member
- * acknowledges only the snapshot, and the leader continues from there.
+ * Sends the committed entries after a newcomer's snapshot right behind its last chunk (K29). They include its
+ * admission, which would otherwise take another round trip. Flow control ignores this one append: if it is lost, the
+ * member acknowledges only the snapshot, and the leader continues from there.
  */
 function sendFollowingEntries(replica: RaftState, to: NodeId, transfer: SnapshotProgress): void {
   const { id: from, term, log, options } = replica;
