@@ -8,8 +8,12 @@ import { realPath } from './working-rules.ts';
 /** `machine/environment/linked-math.ts` in the package, whose chunks share a folder. */
 const linkedFile = 'linked-math.js';
 
+/**
+ * The query makes this a module of its own. `flotilla/machines` imports the file for `checkMachine`, and `fastStart`
+ * cannot divide a page that imports one module in both ways.
+ */
 const lazyLink =
-  "export const linkedMath = () => import('./portable-math.js').then(({ portableMath }) => portableMath);";
+  "export const linkedMath = () => import('./portable-math.js?lazy').then(({ portableMath }) => portableMath);";
 
 /**
  * Returns the new source of the module that links the functions; null for any other. Another copy of the library keeps

@@ -1,4 +1,5 @@
 import { defineMachine, openFromUrl, trackSync } from 'flotilla';
+import { counter } from 'flotilla/machines';
 import { machine } from './rules.js';
 
 // Stands for an engine that rounds in its own way.
@@ -15,6 +16,7 @@ const outcomeOf = (call) =>
   );
 
 globalThis.numbers = {
+  counter, // its module also has `checkMachine`, which imports the portable `Math`
   propose: (command) => outcomeOf((group) => group.propose(command)),
   send: (command) => opened.then((group) => void group.propose(command).catch(() => undefined)),
   submit: (command) => opened.then((group) => trackSync(group).submit(command).error?.code),
