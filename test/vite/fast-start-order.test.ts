@@ -195,6 +195,19 @@ test('a CommonJS package in its own file runs at its turn, although tree shaking
   expect(notes).toContain('assets/packages-');
 });
 
+test('a CommonJS package that Vite runs after a later module, as React with React Router, gets a file', async () => {
+  const notes = await compare({
+    'm0.js': "import old from 'old'; import { plain, bound } from 'router'; log(old); plain(); bound();",
+    'node_modules/old/index.js': `module.exports = 1; ${logging('old')}`,
+    'node_modules/router/package.json': '{"sideEffects":false}',
+    'node_modules/router/index.js': "export { plain } from './plain.js'; export { bound } from './bound.js';",
+    'node_modules/router/plain.js': `${logging('plain')} ${exporting('plain')}`,
+    'node_modules/router/bound.js': `import old from 'old'; log(old); ${exporting('bound')}`,
+  });
+  expect(notes).toContain('assets/packages-');
+  expect(notes).not.toContain('fastStart()');
+});
+
 test('a page with an asset, and with a package that lazy code shares, gets package files', async () => {
   const notes = await compare(
     {

@@ -4,7 +4,7 @@
  * not, so these functions add each call where the trial build has it. A wrapper runs its module only once.
  */
 import { importPath, type RenderedChunk } from './build.ts';
-import { type ExecutionOrder, isStylesheet, type Obstacle } from './execution-order.ts';
+import { type ExecutionOrder, isStylesheet } from './execution-order.ts';
 
 interface Placed {
   readonly chunk: RenderedChunk;
@@ -52,7 +52,7 @@ function inEntry(order: ExecutionOrder, placed: ReadonlyMap<string, Placed>): Re
 export function firstCallers(order: ExecutionOrder, chunks: readonly RenderedChunk[]): ReadonlyMap<string, string> {
   const placed = placesIn(chunks);
   const candidates = [...inEntry(order, placed)];
-  const calls = [...order.commonJsImports.keys()].flatMap((id) => {
+  const calls = [...order.importedCommonJs].flatMap((id) => {
     const definition = placed.get(id);
     const names = definition && wrapperIn(definition);
     if (!names) return [];
@@ -71,20 +71,6 @@ export function firstCallers(order: ExecutionOrder, chunks: readonly RenderedChu
 /** Returns those of `candidates` that run at or after a position of the order. */
 const runningFrom = (position: number, { modules }: ExecutionOrder, candidates: ReadonlySet<string>): string[] =>
   modules.slice(position).flatMap(({ id }) => (candidates.has(id) ? id : []));
-
-/**
- * Finds the CommonJS modules that a build without parts, which has `chunks`, calls later than at their first import.
- * A part could call them sooner, and a call can only be added.
- */
-export function lateCalls(order: ExecutionOrder, chunks: readonly RenderedChunk[]): Obstacle[] {
-  const candidates = inEntry(order, placesIn(chunks));
-  return order.modules.flatMap(({ id }, position) => {
-    const caller = order.firstCallers.get(id);
-    const first = order.commonJsImports.get(id)?.find(({ importer }) => candidates.has(importer));
-    if (caller === undefined || (first && caller === runningFrom(first.position, order, candidates)[0])) return [];
-    return { position, reason: `Vite does not run ${id} at its first import` };
-  });
-}
 
 /** Returns the calls to add, in order. `chunks` are the entry, its parts and its styles. */
 export function commonJsCalls(order: ExecutionOrder, chunks: readonly RenderedChunk[]): Call[] {

@@ -18,12 +18,6 @@ export interface ModuleGraph {
   parse(code: string): object;
 }
 
-/** An `import` of a CommonJS module. It precedes the module at `position` in the order. */
-interface CommonJsImport {
-  readonly importer: string;
-  readonly position: number;
-}
-
 /** The first module that must stay in the entry's file, with all that follow it. */
 export interface Obstacle {
   readonly position: number;
@@ -33,7 +27,8 @@ export interface Obstacle {
 export interface ExecutionOrder {
   /** Ends with the entry. A CommonJS module stands where the bundler defines its function. */
   readonly modules: readonly ModuleInfo[];
-  readonly commonJsImports: ReadonlyMap<string, readonly CommonJsImport[]>;
+  /** The CommonJS modules that an `import` statement names. */
+  readonly importedCommonJs: ReadonlySet<string>;
   /** The modules that run when their function is called, rather than where they stand. */
   readonly wrapped: ReadonlySet<string>;
   /** The modules of each file that runs before the entry's, in a build without parts. See `trial-build.ts`. */
@@ -95,7 +90,7 @@ export function executionOrder(graph: ModuleGraph, entry: ModuleInfo, all: reado
   const required = requiredModules(graph, all);
   const wrapped = new Set([...required, ...all.filter(isCommonJs).map(({ id }) => id)]);
   const modules: ModuleInfo[] = [];
-  const commonJsImports = new Map<string, CommonJsImport[]>();
+  const importedCommonJs = new Set<string>();
   const addedEntries = all.filter((module) => module.isEntry && module !== entry).map(({ id }) => id);
   const obstacles: Obstacle[] = addedEntries.map((id) => ({ position: 0, reason: `a plugin adds the entry ${id}` }));
   const visited = new Set<string>();
@@ -113,10 +108,7 @@ export function executionOrder(graph: ModuleGraph, entry: ModuleInfo, all: reado
       if (!visited.has(id)) visit(imported);
       if (isWrapped) continue;
       if (isCommonJs(imported)) {
-        commonJsImports.set(id, [
-          ...(commonJsImports.get(id) ?? []),
-          { importer: module.id, position: modules.length },
-        ]);
+        importedCommonJs.add(id);
       } else if (required.has(id)) {
         obstacles.push({ position: 0, reason: `${id} is both imported and required` });
       }
@@ -138,5 +130,5 @@ export function executionOrder(graph: ModuleGraph, entry: ModuleInfo, all: reado
   const untried = { hoisted: [], files: new Map(), firstCallers: new Map() };
   const hasTopLevelAwait = waiting !== undefined;
   const obstacle = firstObstacle(obstacles);
-  return { modules, commonJsImports, wrapped, addedEntries, ...untried, hasTopLevelAwait, obstacle };
+  return { modules, importedCommonJs, wrapped, addedEntries, ...untried, hasTopLevelAwait, obstacle };
 }

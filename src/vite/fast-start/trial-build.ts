@@ -6,7 +6,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { BuildContext, RenderedChunk } from './build.ts';
-import { firstCallers, lateCalls } from './commonjs-calls.ts';
+import { firstCallers } from './commonjs-calls.ts';
 import { type ExecutionOrder, firstObstacle, type ModuleGraph, type Obstacle } from './execution-order.ts';
 
 export interface InputOptions {
@@ -116,8 +116,7 @@ export async function withTrialBuild(
     const kept = lazy.length === 0 ? chunks : [];
     const files = new Map(kept.flatMap(({ name, modules }) => Object.keys(modules).map((id) => [id, name] as const)));
     const observed = { ...order, hoisted, files, firstCallers: firstCallers({ ...order, hoisted }, chunks) };
-    const obstacles = [...lazy, ...lateCalls(observed, chunks)];
-    return { ...observed, obstacle: firstObstacle([order.obstacle, ...obstacles]) };
+    return { ...observed, obstacle: firstObstacle([order.obstacle, ...lazy]) };
   } catch (error) {
     return { ...order, obstacle: { position: 0, reason: `a trial build has failed with "${String(error)}"` } };
   }
