@@ -1,5 +1,6 @@
 /** Builds random pages with and without `fastStart()`, runs both, and compares what ran, and the stylesheets. */
 import { execFile } from 'node:child_process';
+import { readdirSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { build, createLogger, type InlineConfig, type Plugin } from 'vite';
 import { expect, test } from 'vitest';
@@ -100,10 +101,13 @@ async function observe(project: ProjectFolder, config: InlineConfig): Promise<{ 
   const styles = [...html.matchAll(/href="([^"]+\.css)"/g)].map(([, file]) => project.read(`dist${file}`));
   const entry = `./dist${/<script type="module"[^>]* src="([^"]+)"/.exec(html)?.[1]}`;
   const { stdout } = await promisify(execFile)(process.execPath, ['run.mjs', entry], { cwd: project.root });
-  return { seen: { ran: stdout, styles }, notes: html + warnings.join('\n') };
+  return {
+    seen: { ran: stdout, styles },
+    notes: [html, ...readdirSync(project.at('dist/assets')), ...warnings].join('\n'),
+  };
 }
 
-/** Expects the same page with and without the plugin. Returns the HTML and the warnings of the build with it. */
+/** Expects the same page with and without the plugin. Returns the HTML, files and warnings of the build with it. */
 async function compare(files: Files, options: InlineConfig['build'] = {}): Promise<string> {
   const project = new ProjectFolder({ 'index.html': page, 'run.mjs': runner });
   project.write({ 'public/package.json': '{"type":"module"}', ...files });
@@ -254,6 +258,37 @@ test.each([...seeds(9, 150), 168, 169, 197, 205, 284, 318, 948, 1129, 3286])(
     await compare(randomPage(seed), { cssCodeSplit: seed % 2 === 0 });
   },
 );
+
+/**
+ * Makes a page the lazy view of another one, which imports it at once. It loses its own lazy imports,
+ * with which it would not be cut.
+ */
+function asLazyView(files: Files): Files {
+  const main = "import 'first'; log('main'); const view = import('./m0.js'); lazy.set('view', () => view);";
+  const first = { 'node_modules/first/index.js': `${logging('first')} export {};` };
+  const view = Object.entries(files).map(([name, code]) => [name, code.replaceAll(/^lazy\.set.*$/gm, '')] as const);
+  return { ...Object.fromEntries(view), ...first, 'index.html': page.replace('m0', 'main'), 'main.js': main };
+}
+
+test('the packages of a view that the page imports at once get files of their own, and run at their turn', async () => {
+  const view = {
+    'm0.js': "import 'old'; import './own.js'; import 'new'; log('view');",
+    'own.js': logging('own'),
+    'node_modules/old/index.js': `module.exports = 1; ${logging('old')}`,
+    'node_modules/new/index.js': `${logging('new')} export {};`,
+  };
+  const notes = await compare(asLazyView(view));
+  expect(notes).toMatch(/lazy-1-app-.*lazy-1-packages-2-/s);
+  expect(notes).not.toContain('fastStart()');
+});
+
+test.each(seeds(1, 4))('a random lazy view runs as it does without the plugin: seed %i', async (seed) => {
+  await compare(asLazyView(randomPage(seed)), { cssCodeSplit: seed % 2 === 0 });
+});
+
+test.each(seeds(5, 60))('more random lazy views: seed %i', { tags: ['full'] }, async (seed) => {
+  await compare(asLazyView(randomPage(seed)), { cssCodeSplit: seed % 2 === 0 });
+});
 
 test('a build with two pages runs as it does without the plugin', async () => {
   const second = { 'second.html': page.replace('m0', 'second'), 'second.js': logging('second') };

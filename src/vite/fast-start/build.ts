@@ -6,6 +6,7 @@ export interface BuiltFile {
   readonly fileName: string;
   readonly name?: string;
   readonly isEntry?: boolean;
+  readonly modules?: object;
   code?: string;
   imports?: string[];
 }

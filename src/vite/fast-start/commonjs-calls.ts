@@ -72,14 +72,18 @@ export function firstCallers(order: ExecutionOrder, chunks: readonly RenderedChu
 const runningFrom = (position: number, { modules }: ExecutionOrder, candidates: ReadonlySet<string>): string[] =>
   modules.slice(position).flatMap(({ id }) => (candidates.has(id) ? id : []));
 
-/** Returns the calls to add, in order. `chunks` are the entry, its parts and its styles. */
-export function commonJsCalls(order: ExecutionOrder, chunks: readonly RenderedChunk[]): Call[] {
-  const placed = placesIn(chunks);
+/** Returns the calls to add, in order. `parts` include the styles, and `roots` has the file that they were cut from. */
+export function commonJsCalls(
+  order: ExecutionOrder,
+  parts: readonly RenderedChunk[],
+  roots: readonly RenderedChunk[],
+): Call[] {
+  const placed = placesIn([...parts, ...roots]);
   const candidates = inEntry(order, placed);
   return [...order.firstCallers].flatMap(([id, caller]) => {
     const definition = placed.get(id);
     const names = definition && wrapperIn(definition);
-    if (!names || definition.chunk.isEntry) return [];
+    if (!names || roots.includes(definition.chunk)) return [];
     const position = order.modules.findIndex((module) => module.id === caller);
     const next = runningFrom(position, order, candidates).find(
       (each) => placed.get(each)?.code !== '' && !isStylesheet(each),

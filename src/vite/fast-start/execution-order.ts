@@ -1,4 +1,4 @@
-/** Reads from the module graph in which order the entry's modules run, for `page-parts.ts`. */
+/** Reads from the module graph in which order the modules of the entry, or of a lazy file, run, for `page-parts.ts`. */
 import { isLibrary } from './build.ts';
 
 export interface ModuleInfo {
@@ -9,6 +9,7 @@ export interface ModuleInfo {
   readonly moduleSideEffects: unknown;
   /** The targets of `import` statements and of `require()`, in the order of the source. */
   readonly importedIds: readonly string[];
+  readonly dynamicallyImportedIds: readonly string[];
   readonly dynamicImporters: readonly string[];
 }
 
@@ -71,6 +72,13 @@ function awaitsAtTopLevel(graph: ModuleGraph, { id, code }: ModuleInfo): boolean
   return !isLibrary(id) && code?.includes('await') === true && hasNode(graph.parse(code), isAwait, /Function/);
 }
 
+const isDynamicImport = (node: object): boolean => 'type' in node && node.type === 'ImportExpression';
+
+/** Tells whether a module has an `import()` outside any function. */
+export function importsAtOnce(graph: ModuleGraph, { code, dynamicallyImportedIds }: ModuleInfo): boolean {
+  return dynamicallyImportedIds.length > 0 && code !== null && hasNode(graph.parse(code), isDynamicImport, /Function/);
+}
+
 function callsRequire(graph: ModuleGraph, module: ModuleInfo): boolean {
   const { code } = module;
   return isCommonJs(module) || (code !== null && /\brequire\s*\(/.test(code) && hasNode(graph.parse(code), isRequire));
@@ -86,12 +94,18 @@ function requiredModules(graph: ModuleGraph, all: readonly ModuleInfo[]): Readon
   return required;
 }
 
-export function executionOrder(graph: ModuleGraph, entry: ModuleInfo, all: readonly ModuleInfo[]): ExecutionOrder {
+/** @param lazyFile the modules of the file that `entry` stands for, if that is a lazy one. All others are left out. */
+export function executionOrder(
+  graph: ModuleGraph,
+  entry: ModuleInfo,
+  all: readonly ModuleInfo[],
+  lazyFile?: ReadonlySet<string>,
+): ExecutionOrder {
   const required = requiredModules(graph, all);
   const wrapped = new Set([...required, ...all.filter(isCommonJs).map(({ id }) => id)]);
   const modules: ModuleInfo[] = [];
   const importedCommonJs = new Set<string>();
-  const addedEntries = all.filter((module) => module.isEntry && module !== entry).map(({ id }) => id);
+  const addedEntries = all.filter((module) => module.isEntry && module !== entry && !lazyFile).map(({ id }) => id);
   const obstacles: Obstacle[] = addedEntries.map((id) => ({ position: 0, reason: `a plugin adds the entry ${id}` }));
   const visited = new Set<string>();
 
@@ -113,11 +127,12 @@ export function executionOrder(graph: ModuleGraph, entry: ModuleInfo, all: reado
         obstacles.push({ position: 0, reason: `${id} is both imported and required` });
       }
     }
+    if (lazyFile?.has(module.id) === false) return;
     if (!isWrapped && module.importedIds.length > 0 && callsRequire(graph, module)) {
       obstacles.push({ position: start, reason: `${module.id} mixes \`import\` and \`require()\`` });
     }
     // Without the parts, Rolldown may give such a module a file of its own, which runs first.
-    if (module.dynamicImporters.length > 0) {
+    if (module.dynamicImporters.length > 0 && !(lazyFile && module === entry)) {
       obstacles.push({ position: 0, reason: `${module.id} is imported both statically and with \`import()\`` });
     }
     modules.push(module);

@@ -5,6 +5,15 @@
 import { isLibrary, withSlashes } from './build.ts';
 import { type ExecutionOrder, isStylesheet, type ModuleInfo } from './execution-order.ts';
 
+/** A file whose leading modules move into parts. */
+export interface Cut {
+  readonly order: ExecutionOrder;
+  /** See `pageParts`. */
+  readonly parts: ReadonlyMap<string, string>;
+}
+
+export const partNames = ({ parts }: Cut): string[] => [...new Set(parts.values())];
+
 interface Run {
   readonly kind: string;
   readonly modules: ModuleInfo[];
@@ -24,6 +33,8 @@ const maxParts = 12;
 
 /** The helpers of Vite and its plugins, which change as rarely as a package. */
 const helpers = /^\0(vite\/|@oxc-project|plugin-vue:|\/@flotilla\/offline)/;
+
+export const isOwnModule = (id: string): boolean => kindOf(id) === ownKind;
 
 function kindOf(id: string): string {
   if (isLibrary(id)) return 'flotilla';

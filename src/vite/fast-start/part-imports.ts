@@ -1,6 +1,6 @@
 /** Corrects the imports between the entry, its parts and its styles, for `package-chunks.ts`. */
 import { posix } from 'node:path';
-import { type Bundle, importPath, type RenderedChunk } from './build.ts';
+import { type BuiltFile, type Bundle, importPath, type RenderedChunk } from './build.ts';
 
 /** Rolldown imports a part that claims to have no side effects only where it is used, which may be out of turn. */
 export function withPartImports(code: string, entry: RenderedChunk, parts: readonly RenderedChunk[]): string {
@@ -14,11 +14,15 @@ export function withoutStylesImport(code: string, part: RenderedChunk, styles: R
 
 /**
  * Makes the bundle's lists of imports agree with the code. Vite derives from them what it preloads, and the order of
- * lazy styles. `names` are those of the parts, in order.
+ * lazy styles. `names` are those of the parts, in order, and `isRoot` finds the file that imports them.
  */
-export function updateImportLists(bundle: Bundle, names: readonly string[]): void {
+export function updateImportLists(
+  bundle: Bundle,
+  names: readonly string[],
+  isRoot: (file: BuiltFile) => boolean,
+): void {
   const chunks = Object.values(bundle).filter(({ imports }) => imports !== undefined);
-  const entry = chunks.find(({ isEntry }) => isEntry);
+  const entry = chunks.find(isRoot);
   for (const chunk of chunks) {
     const { name = '', code = '', imports = [] } = chunk;
     if (chunk !== entry && !names.includes(name)) continue;

@@ -20,7 +20,7 @@ export interface TrialContext extends BuildContext, ModuleGraph {
   resolve(source: string, importer: string | undefined, options: object): Promise<{ readonly id: string } | null>;
 }
 
-interface TrialChunk extends RenderedChunk {
+export interface TrialChunk extends RenderedChunk {
   readonly imports: readonly string[];
 }
 
@@ -98,6 +98,12 @@ function hoistedLazyModules({ modules }: ExecutionOrder, hoisted: ExecutionOrder
   return hoisted.flat().flatMap((id) => (known.has(id) ? [] : { position: 0, reason: `Vite loads ${id} at once` }));
 }
 
+export interface Trial {
+  readonly order: ExecutionOrder;
+  /** The files that the page does not load at once. */
+  readonly lazyChunks: readonly TrialChunk[];
+}
+
 /**
  * Adds to `order` where a build without parts departs from the imports. Rolldown adds what lazy code shares to the
  * entry's file, unless that step would form a cycle of files. Those modules then keep a file, which runs first.
@@ -107,17 +113,20 @@ export async function withTrialBuild(
   context: TrialContext,
   options: InputOptions,
   root: string,
-): Promise<ExecutionOrder> {
+): Promise<Trial> {
   try {
-    const chunks = initialChunks(await trialBuild(order, context, options, root));
+    const output = await trialBuild(order, context, options, root);
+    const chunks = initialChunks(output);
     const hoisted = chunks.filter(({ isEntry }) => !isEntry).map(({ modules }) => Object.keys(modules));
     const lazy = hoistedLazyModules(order, hoisted);
     // Groups cannot reproduce a build that loads lazy code at once.
     const kept = lazy.length === 0 ? chunks : [];
     const files = new Map(kept.flatMap(({ name, modules }) => Object.keys(modules).map((id) => [id, name] as const)));
     const observed = { ...order, hoisted, files, firstCallers: firstCallers({ ...order, hoisted }, chunks) };
-    return { ...observed, obstacle: firstObstacle([order.obstacle, ...lazy]) };
+    const obstacle = firstObstacle([order.obstacle, ...lazy]);
+    return { order: { ...observed, obstacle }, lazyChunks: output.filter((chunk) => !chunks.includes(chunk)) };
   } catch (error) {
-    return { ...order, obstacle: { position: 0, reason: `a trial build has failed with "${String(error)}"` } };
+    const obstacle = { position: 0, reason: `a trial build has failed with "${String(error)}"` };
+    return { order: { ...order, obstacle }, lazyChunks: [] };
   }
 }
