@@ -7,7 +7,7 @@ import type { CreatedProject } from './created-project.ts';
 import { expect } from './fixtures.ts';
 
 /** The site serves each later build as well. Closing it twice is harmless. */
-export async function previewProject({ folder, env }: CreatedProject): Promise<Site> {
+export async function previewProject({ folder, env }: Pick<CreatedProject, 'folder' | 'env'>): Promise<Site> {
   const port = String(await freePort());
   const args = ['node_modules/vite/bin/vite.js', 'preview', '--host', '127.0.0.1', '--port', port, '--strictPort'];
   const server = spawn(process.execPath, args, { cwd: folder, env, stdio: ['pipe', 'ignore', 'inherit'] });

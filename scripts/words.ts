@@ -28,7 +28,7 @@ const projects: Readonly<Record<string, string>> = {
 /** The files that a page tells its reader to create, or to change in a project of an earlier release. */
 const readersFiles: Readonly<Record<string, readonly string[]>> = {
   'docs/guides/determinism.md': ['src/local-zone.ts'],
-  'docs/guides/several-lists.md': ['src/main.ts'],
+  'docs/guides/several-lists.md': ['src/render.ts'],
   'docs/guides/testing.md': ['deployment.config.ts', 'deployment/board.spec.ts'],
   'docs/upgrading.md': ['src/Devices.tsx', 'src/Members.tsx'],
   'CHANGELOG.md': ['src/lost-work.tsx'],

@@ -34,7 +34,7 @@ async function template(): Promise<ProjectFolder> {
 const run = ({ root }: ProjectFolder, ...args: string[]): Promise<unknown> =>
   promisify(execFile)(process.execPath, args, { cwd: root, env: { PATH: process.env.PATH } });
 
-test('a change of the view renames only its own file, and the packages start with the compile hint', async () => {
+test('a change of the view renames only the application’s files, and the packages start with the compile hint', async () => {
   const project = await template();
   const command = [resolve('node_modules/vite/bin/vite.js'), 'build', '--mode', 'test'];
   await run(project, ...command);
@@ -44,9 +44,13 @@ test('a change of the view renames only its own file, and the packages start wit
   await run(project, ...command);
 
   const renamed = assetsOf(project).filter((name) => name.endsWith('.js') && !before.includes(name));
-  expect(renamed).toEqual([expect.stringMatching(/^index-/)]);
-  expect(assetOf(project, 'index').length).toBeLessThan(30_000);
-  for (const name of ['packages', 'flotilla-1', 'flotilla-2', 'flotilla-3', 'page-links']) {
+  expect(renamed).toEqual([expect.stringMatching(/^index-/), expect.stringMatching(/^render-/)]);
+  expect(assetOf(project, 'index').length + assetOf(project, 'render').length).toBeLessThan(30_000);
+  // The group opens without React and the sync status.
+  expect(assetOf(project, 'lazy-1-packages')).toContain('react.transitional.element');
+  expect(assetOf(project, 'lazy-1-flotilla-1')).toContain('All changes are saved');
+  const lazy = ['lazy-1-packages', 'lazy-1-flotilla-1'];
+  for (const name of ['packages', 'flotilla-1', 'flotilla-2', 'flotilla-3', 'page-links', ...lazy]) {
     expect(assetOf(project, name).slice(0, hint.length), name).toBe(hint);
   }
 });

@@ -1,9 +1,9 @@
+/** Renders the page. `main.ts` loads this file, and with it the framework, while the group opens. */
 import { createElement, StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { App } from './App.tsx';
 import { guardDoubleClick } from './double-click.ts';
-import { showFailure } from './group.ts';
-import './style.css';
+import { showFailure } from './failure.ts';
 
 addEventListener('click', guardDoubleClick, { capture: true });
 

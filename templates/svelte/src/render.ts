@@ -1,9 +1,7 @@
+/** Renders the page. `main.ts` loads this file, and with it the framework, while the group opens. */
 import { mount } from 'svelte';
 import App from './App.svelte';
 import { guardDoubleClick } from './double-click.ts';
-// Makes an edit of the rules reload the page. After a hot update of both components, Svelte misses edits of the view.
-import './rules.ts';
-import './style.css';
 
 addEventListener('click', guardDoubleClick, { capture: true });
 

@@ -1,8 +1,8 @@
+/** Renders the page. `main.ts` loads this file, and with it the framework, while the group opens. */
 import { createApp } from 'vue';
 import App from './App.vue';
 import { guardDoubleClick } from './double-click.ts';
-import { showFailure } from './group.ts';
-import './style.css';
+import { showFailure } from './failure.ts';
 
 addEventListener('click', guardDoubleClick, { capture: true });
 
