@@ -81,6 +81,10 @@ export const benchmarks: Readonly<Record<string, Benchmark>> = {
     about: 'CPU time to open a stored group of 9,000 commands. Baseline: 10 commands',
     load: async () => (await import('./startup.ts')).startup,
   },
+  'application opening': {
+    about: 'CPU time of a new tab that opens a stored group of 50 cards. Baseline: y-indexeddb',
+    load: async () => (await import('./application/opening.ts')).opening,
+  },
   'first-load hosted': {
     about: 'First and later visits to the hosted React template on a mobile network. Baseline: y-websocket',
     missing: missingForFirstLoad,
