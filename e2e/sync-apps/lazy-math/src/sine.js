@@ -1,7 +1,7 @@
 /** Reaches `Math.sin` in a way that no build can see, and hides a failure. */
 export function hiddenSine() {
   try {
-    return (() => {})[['con', 'structor'].join('')]('return Math.sin(1)')();
+    return hiddenSine[['con', 'structor'].join('')]('return Math.sin(1)')();
   } catch {
     return 0;
   }
