@@ -159,6 +159,7 @@ const files = {
     export declare function openBoard(cluster: OpenCluster): Promise<OpenedCluster<Board, object, object, 3>>;
     export declare function addCard(page: Page, text: string): Promise<void>;
     export declare function doing(page: Page): Locator;`,
+  'render.ts': 'export {};',
   'options.ts': 'export declare const options: { machine: typeof machine; signaling: string };',
   'poker.ts': "export * from '../../examples/planning-poker/poker.ts';",
   'shopping-list.ts': "export { list as shoppingList } from '../../examples/shopping-list/list.ts';",
