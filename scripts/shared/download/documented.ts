@@ -7,12 +7,12 @@ import type { PageDownload, PageName } from './measure.ts';
 type Figures = Pick<PageDownload, 'requests' | 'kB' | 'rounds'>;
 
 export const documentedPages: Readonly<Record<PageName, Figures>> = {
-  'peer-to-peer': { requests: 5, kB: 310, rounds: 2 },
+  'peer-to-peer': { requests: 5, kB: 311, rounds: 2 },
   accounts: { requests: 11, kB: 386, rounds: 2 },
 };
 
 /** `dist/flotilla.js`, after gzip. */
-export const documentedSingleFileKb = 507;
+export const documentedSingleFileKb = 508;
 
 /** All that a first visit to a project from the React template downloads, after gzip. */
-export const documentedTemplateKb = 507;
+export const documentedTemplateKb = 510;
