@@ -407,6 +407,74 @@ test("a booking can be cancelled from the user's second device or by an owner, b
   await expect(ann.getByRole('main').getByRole('status')).toHaveText('Your booking of seat B3 was cancelled.');
 });
 
+test("a name that conflicts stays unsaved, and leaving its field does not overwrite the other user's @long", async ({
+  cluster,
+  demo,
+}, info) => {
+  const group = await cluster(threeAt(`${demo}board/`));
+  const [{ page: ann }, bobsTab] = group.members;
+  const bob = bobsTab.page;
+  const name = (page: Page): Locator => page.getByLabel('Name of this board');
+  await bob.setViewportSize({ width: 375, height: 667 });
+  await name(bob).fill('Our boat');
+  await name(ann).fill('The boat');
+  await name(ann).press('Enter');
+  await expect(bob.getByRole('button', { name: 'Save mine' })).toBeVisible();
+  await name(bob).press('Enter');
+  await name(bob).press('Tab');
+  await bobsTab.reload();
+  await expect(name(bob)).toHaveValue('Our boat');
+  await name(bob).press('Tab');
+  await addCard(bob, 'Paint');
+  await expect(ann.getByRole('main')).toContainText('Paint');
+  await expect(name(ann)).toHaveValue('The boat');
+  await expect(syncStatus(bob)).not.toContainText('All changes are saved');
+  await bob.screenshot({ path: info.outputPath('conflict.png') });
+  await bob.getByRole('button', { name: 'Save mine' }).click();
+  await expect(name(ann)).toHaveValue('Our boat');
+  await expect(syncStatus(bob)).toContainText('All changes are saved');
+});
+
+test("a seat follows its user's name, its refusal ends when she gets it, and a reader cannot cancel @long", async ({
+  cluster,
+  demo,
+}, info) => {
+  const group = await cluster(threeAt(`${demo}booking/`));
+  const [owner, annsTab, bobsTab] = group.members;
+  const [{ page: olga }, { page: ann }, { page: bob }] = group.members;
+  const seat = (page: Page): Locator => page.getByRole('button', { name: 'Seat A2,' });
+  const cancel = (page: Page): Locator => page.getByRole('button', { name: 'Cancel booking' });
+  const refusals = bob.getByText(/^Not saved: Seat A2/);
+  await bob.setViewportSize({ width: 375, height: 667 });
+  await callMe(bob, 'Bob');
+  for (const round of [1, 2]) {
+    const partition = await group.partition([owner, annsTab], [bobsTab]);
+    for (const page of [bob, ann]) await seat(page).click();
+    await expect(ann.getByText('Seat A2 is yours.')).toBeVisible();
+    await partition.undo();
+    await callMe(ann, `Ann ${round}`);
+    for (const page of [olga, bob]) await expect(seat(page)).toHaveAccessibleName(`Seat A2, taken by Ann ${round}`);
+    await expect(seat(bob)).toBeEnabled();
+    await expect(refusals).toHaveCount(1);
+    await seat(ann).click();
+    await cancel(ann).click();
+    await expect(seat(bob)).toHaveAccessibleName('Seat A2, free');
+  }
+  await seat(bob).click();
+  await expect(bob.getByText('Seat A2 is yours.')).toBeVisible();
+  await expect(syncStatus(bob)).toContainText('All changes are saved');
+  await expect(refusals).toHaveCount(0);
+
+  await seat(bob).click();
+  await expect(cancel(bob)).toBeVisible();
+  await olga.getByText('3 users').click();
+  await olga.getByLabel('Role of Bob').selectOption('reader');
+  await expect(bob.getByText('You have view-only access.')).toBeVisible();
+  await expect(bob.getByText('Seat A2: yours')).toBeVisible();
+  await expect(cancel(bob)).toBeHidden();
+  await bob.screenshot({ path: info.outputPath('reader.png') });
+});
+
 test('delayed changes of a hall destroy nothing, and a phone shows every refusal in a large hall @long', async ({
   cluster,
   demo,

@@ -25,7 +25,7 @@ export type BoardCommand = (
 };
 
 const id = z.string().min(1).max(50);
-const name = z.string().max(80);
+const name = z.string().max(80, 'The name can have at most 80 characters.');
 const title = z.string().min(1).max(200, 'A card holds at most 200 characters. Shorten your text.');
 const undoes = z.literal(true).optional();
 const place = { column: z.enum(columns), before: id.nullable() } as const;

@@ -40,11 +40,7 @@ function BoardPage(): ReactElement {
 
   return (
     <>
-      <Header
-        kind="board"
-        name={name}
-        rename={mayWrite ? (to, was) => submit({ op: 'name', name: to, was }) : undefined}
-      >
+      <Header kind="board" name={name} mayRename={mayWrite}>
         {mayWrite && (
           <button disabled={!canUndo} title="Undo your last change" onClick={undo}>
             Undo

@@ -2,6 +2,7 @@
 import { type Draft, type DraftText, type SyncOptions, type SyncTracker, trackSync } from 'flotilla';
 import { useGroup } from 'flotilla/react';
 import { useSyncExternalStore } from 'react';
+import { nameField } from '../shared/name-field.ts';
 import { type Column, columns } from './earlier-machines.ts';
 import { type BoardCommand, seenIn, undoOf } from './machine.ts';
 import type { Board } from './third-machine.ts';
@@ -14,13 +15,15 @@ export const fields = {
 
 const columnOf = (field: string): Column | undefined => columns.find((each) => fields.newCard(each) === field);
 
-function savedText(field: string, { cards }: Board): string | undefined {
+function savedText(field: string, { name, cards }: Board): string | undefined {
+  if (field === nameField) return name;
   return columnOf(field) === undefined ? cards.find(({ id }) => fields.card(id) === field)?.title : '';
 }
 
 function saveDraft({ id, field, text, was }: DraftText, board: Board): BoardCommand | null {
   const title = text.trim();
   const saved = savedText(field, board) ?? was;
+  if (field === nameField) return title === saved || title === was ? null : { op: 'name', name: title, was };
   if (title === '' || title === saved) return null;
   const column = columnOf(field);
   if (column === undefined) return { op: 'edit', id: field.slice(fields.card('').length), title, was };

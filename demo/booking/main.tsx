@@ -1,8 +1,7 @@
 /** A booking sheet. It shows a seat as yours only after the group has sold it to you. */
-import { trackSync } from 'flotilla';
+import { type DraftText, trackSync } from 'flotilla';
 import { usePending, useUsers, usePresence, useGroup, useReplicated } from 'flotilla/react';
 import { type MouseEvent, type ReactElement, useState } from 'react';
-import type { SaveText } from '../shared/editable-text.tsx';
 import { Header } from '../shared/header.tsx';
 import { here, type Here, Initial } from '../shared/online-users.tsx';
 import { showPage } from '../shared/page.tsx';
@@ -11,6 +10,7 @@ import { ShareLink } from '../shared/share-link.tsx';
 import { UntrustedValue } from '../shared/untrusted-value.tsx';
 import { isGuest, mayFree, most, type Plan, rowsOf } from './earlier-machines.ts';
 import { type Booking, type BookingCommand, type Hall, hall, isSameBooking, sideNames } from './machine.ts';
+import { useCurrentRefusals } from './refusals.ts';
 import { describe, statusOf, type Step } from './texts.ts';
 import './booking.css';
 
@@ -24,7 +24,10 @@ function BookingPage(): ReactElement {
   const { rows, seatsInRow, sold } = state;
   // An owner's controls show her pending changes, so that her next change builds on them.
   const intended = useReplicated((all: Hall) => all, { optimistic: true });
-  const { me } = useUsers();
+  const { me, users } = useUsers();
+  // A booking has its user's name of that moment, which may have been the random one.
+  const nameOf = (guest: Booking): string =>
+    users.find((each) => each.id === guest.id && each.name !== '')?.name ?? guest.name;
   const name = usePresence(here, ({ self }) => self?.name ?? '');
   const user = { id: me?.id ?? null, role: me?.role ?? '', name };
   const [step, setStep] = useState<Step | null>(null);
@@ -47,15 +50,16 @@ function BookingPage(): ReactElement {
       () => undefined,
     );
   };
-  const rename: SaveText = (to, was) => submit({ op: 'name', name: to, was });
   const isOwner = user.role === 'owner';
   const own = Object.keys(sold)
     .filter((seat) => isGuest(sold[seat], user))
     .toSorted();
+  const mayBook = user.role !== 'reader';
+  useCurrentRefusals(own);
 
   return (
     <>
-      <Header kind="booking" name={intended.name} rename={isOwner ? rename : undefined}>
+      <Header kind="booking" name={intended.name} mayRename={isOwner}>
         {me !== null && (
           <ShareLink label="On my phone" title="Your seats on your phone" link={() => group.users.linkDevice()}>
             Open this link on your phone to manage the same seats there. Do not share it. It works once and expires in
@@ -66,13 +70,13 @@ function BookingPage(): ReactElement {
       <main onClickCapture={ignoreRepeatedClick}>
         <p role="status" className="word">
           {chosen === null ? (
-            statusOf(state, { own, step, mayBook: user.role !== 'reader' })
+            statusOf(state, { own, step, mayBook })
           ) : (
             <>
               <span>
-                Seat {chosen.seat}: <bdi>{own.includes(chosen.seat) ? 'yours' : chosen.was.name}</bdi>
+                Seat {chosen.seat}: <bdi>{own.includes(chosen.seat) ? 'yours' : nameOf(chosen.was)}</bdi>
               </span>
-              {mayFree(chosen.was, user) && (
+              {mayBook && mayFree(chosen.was, user) && (
                 <button onClick={() => askSeat(chosen.seat, chosen.was)}>
                   {own.includes(chosen.seat) ? 'Cancel booking' : 'Release seat'}
                 </button>
@@ -84,6 +88,7 @@ function BookingPage(): ReactElement {
           rows={rowsOf(state)}
           sold={sold}
           own={own}
+          nameOf={nameOf}
           press={(seat) => {
             const was = sold[seat];
             if (was === undefined) askSeat(seat);
@@ -110,10 +115,11 @@ interface SeatsProps {
   readonly rows: readonly (readonly string[])[];
   readonly sold: Hall['sold'];
   readonly own: readonly string[];
+  readonly nameOf: (guest: Booking) => string;
   readonly press: (seat: string) => void;
 }
 
-function Seats({ rows, sold, own, press }: SeatsProps): ReactElement {
+function Seats({ rows, sold, own, nameOf, press }: SeatsProps): ReactElement {
   const asked = new Set(usePending<BookingCommand>().map(({ command }) => ('seat' in command ? command.seat : '')));
   return (
     <div className="hall">
@@ -121,7 +127,8 @@ function Seats({ rows, sold, own, press }: SeatsProps): ReactElement {
       {rows.map((row) => (
         <div key={row[0]} className="row">
           {row.map((seat) => {
-            const guest = sold[seat]?.name;
+            const booking = sold[seat];
+            const guest = booking && nameOf(booking);
             const kind = guest === undefined ? 'free' : own.includes(seat) ? 'own' : 'sold';
             return (
               <button
@@ -172,4 +179,10 @@ function Sale({ hall, ask }: SaleProps): ReactElement {
   );
 }
 
-showPage('booking', hall, <BookingPage />, { describe });
+/** The name is the only field. */
+function saveName({ text, was }: DraftText, saved: Hall): BookingCommand | null {
+  const name = text.trim();
+  return name === saved.name || name === was ? null : { op: 'name', name, was };
+}
+
+showPage('booking', hall, <BookingPage />, { describe, drafts: { command: saveName, value: (_, { name }) => name } });

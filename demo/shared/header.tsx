@@ -1,9 +1,11 @@
 /** The header of an open group: its name, connection status, online users, and share button. */
+import { trackSync } from 'flotilla';
 import { useConnection, useGroup, useUsers } from 'flotilla/react';
 import { type ReactElement, type ReactNode, useEffect } from 'react';
-import { EditableText, type SaveText } from './editable-text.tsx';
+import { DraftField } from './draft-field.tsx';
 import { WhoIsHere } from './online-users.tsx';
 import { LoadingBar } from './loading-bar.tsx';
+import { nameField } from './name-field.ts';
 import { addressOfList } from './own-groups.tsx';
 import { ShareLink } from './share-link.tsx';
 
@@ -11,13 +13,12 @@ interface HeaderProps {
   readonly kind: string;
   /** What users call it; left out where they cannot give it a name. */
   readonly name?: string;
-  /** Left out for those who may not. */
-  readonly rename?: SaveText | undefined;
+  readonly mayRename?: boolean;
   /** Further buttons. */
   readonly children?: ReactNode;
 }
 
-export function Header({ kind, name = '', rename, children }: HeaderProps): ReactElement {
+export function Header({ kind, name = '', mayRename = false, children }: HeaderProps): ReactElement {
   const group = useGroup();
   const { me } = useUsers();
   const title = name || kind.replace(/^./, (letter) => letter.toUpperCase());
@@ -32,14 +33,14 @@ export function Header({ kind, name = '', rename, children }: HeaderProps): Reac
         <p>
           <a href={addressOfList}>All {kind}s</a> <Status />
         </p>
-        <h1 className={rename && 'unseen'}>{title}</h1>
-        {rename && (
-          <EditableText
+        <h1 className={mayRename ? 'unseen' : undefined}>{title}</h1>
+        {mayRename && (
+          <DraftField
             label={`Name of this ${kind}`}
             placeholder={`Name this ${kind}`}
-            value={name}
+            saved={name}
             maxLength={80}
-            save={rename}
+            draft={trackSync(group).draft(nameField)}
           />
         )}
         {me?.role === 'reader' && (

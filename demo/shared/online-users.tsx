@@ -1,10 +1,10 @@
 /** The list of online users, each with a name, a colour and a current activity. */
-import { definePresence, type PresenceDefinition } from 'flotilla';
-import { usePresence } from 'flotilla/react';
+import { definePresence, formDraft, type PresenceDefinition } from 'flotilla';
+import { useGroup, usePresence } from 'flotilla/react';
 import { type ReactElement, useEffect } from 'react';
 import { z } from 'zod/v3';
 import { browserStorage } from './page-storage.ts';
-import { EditableText } from './editable-text.tsx';
+import { DraftField } from './draft-field.tsx';
 import { UntrustedValue } from './untrusted-value.tsx';
 import { keepUserName, userName } from './user-name.ts';
 
@@ -46,6 +46,28 @@ export function Initial({ name }: { readonly name: string }): ReactElement {
 /** The id of a member begins with that of its browser. */
 export const browserOf = (member: string): string | undefined => member.split('.')[0];
 
+const untouched: { readonly name: string | null } = { name: null };
+
+/** The name is presence and no command, so its draft is that of a form, which the page discards once it has used it. */
+function OwnName({ name, rename }: { readonly name: string; readonly rename: (to: string) => void }): ReactElement {
+  const form = formDraft(useGroup(), 'own name', { initial: untouched });
+  const draft = {
+    subscribe: form.subscribe,
+    getSnapshot: () => form.getSnapshot().name ?? undefined,
+    type: (text: string) => form.set({ name: text }),
+    discard: form.discard,
+    save() {
+      const text = form.getSnapshot().name?.trim() ?? '';
+      if (text.length > maxName) return;
+      form.discard();
+      if (text === '') return;
+      keepUserName(text);
+      rename(text);
+    },
+  };
+  return <DraftField label="Your name" saved={name} maxLength={maxName} draft={draft} />;
+}
+
 export function WhoIsHere(): ReactElement {
   const { all, name, invalid, update } = usePresence(here, (presence) => ({
     all: presence.all.map(({ member, isSelf, value }) => ({ member, isSelf, value })),
@@ -67,16 +89,7 @@ export function WhoIsHere(): ReactElement {
     <ul className="here" aria-label="Who is online">
       <li>
         <Initial name={name} />
-        <EditableText
-          label="Your name"
-          value={name}
-          maxLength={maxName}
-          save={(text) => {
-            if (text === '') return;
-            keepUserName(text);
-            update({ name: text });
-          }}
-        />
+        <OwnName name={name} rename={(to) => update({ name: to })} />
       </li>
       {[...others].map(([browser, value]) => (
         <li key={browser}>

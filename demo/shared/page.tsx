@@ -37,7 +37,7 @@ import { SameName } from './same-name.tsx';
 import { inviteAt, signalingHere } from './signaling.ts';
 import { explainFailure } from './start-problem.ts';
 import { createTranslatableRoot } from './translatable-root.ts';
-import { userName } from './user-name.ts';
+import { adoptUserName, userName } from './user-name.ts';
 import 'flotilla/sync-status.css';
 import './page.css';
 
@@ -82,6 +82,8 @@ async function enter<State, Command, Result>(
     return createGroup({ ...options, ...signalingHere() });
   };
   const group = await open();
+  // Presence renames the user, also from a phone that she has just added.
+  adoptUserName(group.users.list.find(({ id }) => id === group.me?.id)?.name ?? '');
   group.presence.set({ name: userName(browserStorage), does: null, to: null });
   return group;
 }

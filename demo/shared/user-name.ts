@@ -25,3 +25,8 @@ export function userName(storage: PageStorage = usual()): string {
 export function keepUserName(name: string): void {
   browserStorage.setItem(key, name);
 }
+
+/** Gives this browser the name that its user has on another device, unless she has chosen one here. */
+export function adoptUserName(name: string): void {
+  if (name !== '' && names.split(' ').includes(userName(browserStorage))) keepUserName(name);
+}
