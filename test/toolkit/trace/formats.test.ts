@@ -460,12 +460,12 @@ describe('the logs of a simulated run with crashes and snapshots', () => {
       run.lines.map(without('time')).toSorted((one, other) => (JSON.stringify(one) < JSON.stringify(other) ? -1 : 1)),
     ],
     ['with clock offsets', lanes.flat().map((line) => ({ ...line, time: line.time + (ahead[line.process] ?? 0) }))],
-    ['without first indexes', run.lines.map(without('first'))],
-    ['without votes', run.lines.map(without('votedFor'))],
-  ])('yield every message and no violation when read %s', (_, lines) => {
+    ['without first indexes', run.lines.map(without('first')), /^This check is incomplete: the logs are not fully/],
+    ['without votes', run.lines.map(without('votedFor')), /^This check is incomplete: no event has "votedFor"/],
+  ])('yield every message and no violation when read %s', (_, lines, summary = /^No rule is broken/) => {
     const trace = readTrace(linesOf(...lines));
     expect(trace.broken).toBeNull();
-    expect(remarksIn(trace)[0]).toMatch(/^No rule is broken/);
+    expect(remarksIn(trace)[0]).toMatch(summary);
     expect(
       messagesIn(trace)
         .map((pair) => pair.replaceAll(/[\u2068\u2069]/g, ''))

@@ -9,7 +9,7 @@ import { commandAt, type Logged, loggedAfter } from './command-safety.ts';
 import type { EventTable } from './event-table.ts';
 import { idOf, stepsOf } from './states.ts';
 import { isolated, placeText } from './traced-event.ts';
-import { type ForeignTrace, verdictOn } from './verdict.ts';
+import { type ForeignTrace, type Verdict, verdictOn } from './verdict.ts';
 
 /** The result of `readTrace`. */
 export interface ReadTrace {
@@ -23,11 +23,9 @@ export interface ReadTrace {
 /** Converts events into trace records, and checks them against Raft's safety rules. */
 export function replay(trace: ForeignTrace): ReadTrace {
   const { table } = trace;
-  const { result, violations, notes, hasRuleNotes, hasComparedCommands } = verdictOn(trace);
-  const summary = hasRuleNotes
-    ? `These ${table.length} events show no safety violation, but they do not follow figure 2.`
-    : `No rule is broken in these ${table.length} events.`;
-  const passed = result === 'ok' ? [summary] : [];
+  const verdict = verdictOn(trace);
+  const { result, violations, notes, hasComparedCommands } = verdict;
+  const passed = result === 'ok' ? [summaryOf(verdict, table.length)] : [];
   const rules = violations.map(({ message, rule, step }) => ({
     at: step.at,
     node: step.state.id,
@@ -47,6 +45,14 @@ export function replay(trace: ForeignTrace): ReadTrace {
     broken: first === undefined ? null : { ...first.broken, at: first.at },
     ...(result !== 'unchecked' && { hasComparedCommands }),
   };
+}
+
+/** Sums up a check without a violation. It opens with what was not checked, because the notes may be folded. */
+function summaryOf({ hasRuleNotes, limits }: Verdict, events: number): string {
+  const caveat = limits.length === 0 ? '' : `This check is incomplete: ${limits.join('; ')}. `;
+  if (hasRuleNotes) return `${caveat}These ${events} events show no safety violation, but they do not follow figure 2.`;
+  if (caveat === '') return `No rule is broken in these ${events} events.`;
+  return `${caveat}These ${events} events prove no violation, but the run may have one.`;
 }
 
 function recordsOf(table: EventTable): TraceRecord[] {

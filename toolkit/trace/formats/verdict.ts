@@ -34,6 +34,8 @@ export interface Verdict {
   /** Sentences that name the broken rules of figure 2, and say what was guessed, dropped or not checked, and why. */
   readonly notes: readonly string[];
   readonly hasRuleNotes: boolean;
+  /** Clauses that sum up why a violation could have been missed. */
+  readonly limits: readonly string[];
   /** Most traces have no commands, so their absence is not among the notes. */
   readonly hasComparedCommands: boolean;
 }
@@ -52,6 +54,7 @@ export function verdictOn({ table, clocks }: ForeignTrace, voters?: readonly str
       violations: [],
       notes: [reason, ...table.notes.sentences()],
       hasRuleNotes: false,
+      limits: [],
       hasComparedCommands: false,
     };
   };
@@ -68,7 +71,11 @@ export function verdictOn({ table, clocks }: ForeignTrace, voters?: readonly str
   const { violations, suspicions } = findingsOf(table, judge, ofCommands);
   if (violations.length === 0 && !histories.hasTerm) return unchecked(withoutTerms);
   if (violations.length > 0 && table.doubts.has('processes')) return unchecked(withoutProcesses);
-  const gaps = [...(logDoubt === null ? unknownStarts(table, histories) : [logDoubt]), ...missingFields(histories)];
+  const lacking = missingFields(histories);
+  const gaps = [
+    ...(logDoubt === null ? unknownStarts(table, histories) : [logDoubt]),
+    ...(lacking.length === 0 ? [] : [`Some rules are not checked: ${lacking.join('; ')}.`]),
+  ];
   const isAttributed = clocks !== null && !table.doubts.has('processes');
   const evidence = isAttributed ? new Evidence(table, clocks, histories, logDoubt === null) : null;
   const ofRules = evidence === null ? [] : ruleNotes(table, evidence, voters);
@@ -79,6 +86,13 @@ export function verdictOn({ table, clocks }: ForeignTrace, voters?: readonly str
     violations,
     notes,
     hasRuleNotes: ofRules.length > 0,
+    limits: [
+      ...missingServers(table),
+      ...lacking,
+      ...(logDoubt !== null || histories.unknownStart !== null ? ['the logs are not fully checked'] : []),
+      ...(table.garbled.size > 0 ? [`some fields of ${listOf(table.garbled)} are unreadable`] : []),
+      ...(suspicions.length > 0 ? ['a possible violation could not be confirmed'] : []),
+    ],
     hasComparedCommands: commands?.hasCompared ?? false,
   };
 }
@@ -119,6 +133,14 @@ function findingsOf(
   return { violations: [...violations.values()], suspicions: [...suspicions.values()] };
 }
 
+/** Returns a clause on the servers whose events are missing, if there are any. Most rules compare servers. */
+function missingServers({ lanes, truncated, voters }: EventTable): string[] {
+  const named = voters.values.flat(2);
+  const missing = new Set([...truncated, ...named.filter((voter) => !lanes.has(voter))]);
+  if (missing.size > 0) return [`events of ${listOf([...missing].sort())} are missing`];
+  return lanes.size === 1 && named.length === 0 ? [`only ${listOf(lanes.keys())} has events`] : [];
+}
+
 /** The optional fields that rules depend on: each one's key in `ReportedState`, and its name in a trace. */
 const checkedFields = [
   ['term', '"term"'],
@@ -128,7 +150,7 @@ const checkedFields = [
   ['commit', '"commit"'],
 ] as const;
 
-/** Returns sentences that name the fields that all or some processes never report. */
+/** Returns clauses that name the fields that all or some processes never report. */
 function missingFields({ byProcess, hasLeader }: Histories): string[] {
   const ofAll: string[] = [];
   const gaps: string[] = [];
@@ -139,7 +161,7 @@ function missingFields({ byProcess, hasLeader }: Histories): string[] {
   }
   if (ofAll.length > 0) gaps.unshift(`no event has ${ofAll.join(' or ')}`);
   if (!hasLeader && !ofAll.includes('"role"')) gaps.push('no event shows a leader');
-  return gaps.length === 0 ? [] : [`Some rules are not checked: ${gaps.join('; ')}.`];
+  return gaps;
 }
 
 const remedy = '"first" has to be the index of the first entry in "log", and 0 for a dummy';
