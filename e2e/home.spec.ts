@@ -33,7 +33,7 @@ test('shows its text, its code and the place of the cluster before the library h
   await expect(page.getByRole('heading', { level: 1 })).toContainText('Try to lose a boat');
   await expect(page.getByLabel('Install command')).toBeVisible();
   await expect(page.getByRole('contentinfo')).toContainText('Apache 2.0');
-  await expect(page.getByRole('link', { name: 'Lessons' })).toHaveAttribute('href', 'lab/#lesson=basics');
+  await expect(page.getByRole('link', { name: 'Lessons' })).toHaveAttribute('href', 'lab/#learn');
   await expect(page.locator('[aria-labelledby="test"] code')).toHaveText(/^test\('a boat outlives/);
   const colourOf = (token: string): Promise<string> =>
     page

@@ -13,6 +13,7 @@ import { PartitionMenu } from './partition-menu.tsx';
 import type { Player } from './player.ts';
 import { RemoteControl } from './remote-control.tsx';
 import { RuleBreaker } from './rule-breaker.tsx';
+import { showsTaughtRun } from './step-control.ts';
 import { TraceCheck } from './trace-check.tsx';
 import { useFrame } from './use-frame.ts';
 
@@ -151,8 +152,8 @@ function Share({
 }: Pick<ClusterMenuProps, 'player' | 'selection' | 'isTaught'>): ReactElement {
   const address = async (): Promise<string> => {
     const { frame } = player;
-    // A lesson has its own address, unless the visitor has done something.
-    if (isTaught && frame.history.past.length === 0) return location.hash;
+    // A lesson has its own address, unless the visitor has acted, broken a rule or started another cluster.
+    if (isTaught && showsTaughtRun()) return location.hash;
     return (await addressOf(frame, selection)) ?? linkTo(player.recording, frame.time);
   };
   return <CopyLink player={player} label="Copy a link" address={address} />;

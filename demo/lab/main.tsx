@@ -1,6 +1,6 @@
 /** The entry of the lab. */
 import { StrictMode } from 'react';
-import { lessonToResume } from '../lessons/all.ts';
+import { addressToResume } from '../lessons/bookmark.ts';
 import { finishedLessons } from './finished.ts';
 import { Lab } from './lab.tsx';
 import { isSandboxed } from './start-worker.ts';
@@ -21,8 +21,8 @@ addEventListener('hashchange', ({ newURL }) => {
   location.reload();
 });
 
-// "Learn" in the header continues the course.
-if (location.hash === '#learn') history.replaceState(null, '', `#lesson=${lessonToResume(finishedLessons.read()).id}`);
+// "Learn" in the header and "Lessons" on the landing page continue the course.
+if (location.hash === '#learn') history.replaceState(null, '', addressToResume(finishedLessons.read()));
 
 const root = document.querySelector('#root');
 if (root === null) throw new Error('the page has no root');

@@ -5,6 +5,8 @@ export interface StepControl {
   readonly next: () => boolean;
   /** @returns false when nothing comes before what is shown */
   readonly back: () => boolean;
+  /** Whether the player shows the run that the address of the lesson or task opens. */
+  readonly showsOwnRun: () => boolean;
 }
 
 let open: StepControl | null = null;
@@ -16,6 +18,9 @@ export function controlBy(stepControl: StepControl): () => void {
     if (open === stepControl) open = null;
   };
 }
+
+/** Returns false if another run has replaced that of the open lesson or task, or if neither is open. */
+export const showsTaughtRun = (): boolean => open?.showsOwnRun() ?? false;
 
 /** @returns as `StepControl` says; null when neither a lesson nor a task is open */
 export function control(direction: 'next' | 'back'): boolean | null {

@@ -14,6 +14,7 @@ import type { Player } from '../lab/player.ts';
 import { controlBy } from '../lab/step-control.ts';
 import type { Notation } from '../view/notation.ts';
 import { ControlsContext } from '../view/offered-controls.ts';
+import { setBookmark } from './bookmark.ts';
 import { type Lesson, notationAt, type Prediction } from './lesson.ts';
 import { LessonPlayer } from './lesson-player.ts';
 import { SourceLink } from './source-link.tsx';
@@ -25,6 +26,7 @@ interface LessonPanelProps {
   readonly player: Player;
   /** From 0. */
   readonly firstStep: number;
+  /** Receives the `firstStep` that opens the lesson where it is now. */
   readonly onStep: (step: number) => void;
   /** Receives the parts of the drawing that the current step shows. */
   readonly onNotation: (notation: Notation) => void;
@@ -54,14 +56,17 @@ export function LessonPanel(props: LessonPanelProps): ReactElement | null {
   const { place, answers } = useSyncExternalStore(lessonPlayer.subscribe, () => lessonPlayer.state);
   useEffect(() => lessonPlayer.start(), [lessonPlayer]);
   useEffect(() => controlBy(lessonPlayer), [lessonPlayer]);
-  useEffect(() => {
-    onStep(place.step);
-  }, [onStep, place.step]);
   const isShown = place.phase === 'shown';
   useLayoutEffect(() => {
     onNotation(notationAt(lesson, place.step, isShown));
   }, [onNotation, lesson, place.step, isShown]);
   const isOver = isShown && place.step === lesson.steps.length - 1;
+  const addressedStep = isOver ? lesson.steps.length : place.step;
+  const isFramed = onEnd === null;
+  useEffect(() => {
+    onStep(addressedStep);
+    if (!isFramed) setBookmark(lesson, addressedStep);
+  }, [onStep, lesson, addressedStep, isFramed]);
   // Going back from the next lesson opens this one at its end, which does not finish it.
   const [firstPlace] = useState(place);
   const isFinished = isOver && place !== firstPlace;

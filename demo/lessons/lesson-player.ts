@@ -86,6 +86,8 @@ export class LessonPlayer implements StepControl {
 
   readonly back = (): boolean => this.#go(placeBefore(this.state.place));
 
+  readonly showsOwnRun = (): boolean => this.#scene === null || this.#isOpen(this.#scene.run);
+
   answer(answer: number): void {
     const { place, answers } = this.state;
     this.#set({ place, answers: new Map([...answers, [place.step, answer]]) });

@@ -33,6 +33,10 @@ function isOnTask({ setup, before = [] }: Task, { run, recorded }: Frame): boole
   );
 }
 
+function isUntouched({ setup, before = [] }: Task, { run, recorded }: Frame): boolean {
+  return recorded === null && JSON.stringify([run.setup, run.actions]) === JSON.stringify([readSetup(setup), before]);
+}
+
 /**
  * Starts the playback at the student's first action, whose effect would otherwise never show. Once time has run, a
  * pause is the student's own, in which to take several actions at the same instant.
@@ -93,6 +97,7 @@ export function TaskPanel({ task, player, onEnd, onTask, onCourse, children }: T
   useEffect(() => {
     const shown = isDone ? task.hints.length : hints;
     return controlBy({
+      showsOwnRun: () => isUntouched(task, player.frame),
       next: () => {
         if (shown < task.hints.length) setHints(shown + 1);
         return shown < task.hints.length;
@@ -102,7 +107,7 @@ export function TaskPanel({ task, player, onEnd, onTask, onCourse, children }: T
         return !isDone && shown > 0;
       },
     });
-  }, [hints, isDone, task]);
+  }, [hints, isDone, player, task]);
 
   const next = tasks[tasks.indexOf(task) + 1];
   const again = (): void => {
