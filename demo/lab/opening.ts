@@ -1,5 +1,6 @@
 /**
- * Chooses the lab's initial view: the run or lesson in the URL, or else a cluster that is about to elect its leader.
+ * Chooses the lab's initial view: the run or lesson in the URL, or else what this tab showed before, or else a cluster
+ * that is about to elect its leader.
  */
 import { lessons } from '../lessons/all.ts';
 import type { Lesson } from '../lessons/lesson.ts';
@@ -9,6 +10,7 @@ import { readAddress, unpackRun } from './address.ts';
 import { Player } from './player.ts';
 import { expireRunLink } from './run-link.ts';
 import { startWorker } from './start-worker.ts';
+import { restoreTabRun, saveTabRun } from './tab-run.ts';
 import { fileInLink } from './trace-link.ts';
 
 /** The first election of this run begins a moment after the page opens. */
@@ -36,7 +38,10 @@ export function thePlayer(): Player {
 }
 
 export function openFirst(player: Player): Promise<Opening> {
-  opening ??= open(player).finally(() => expireRunLink(player));
+  opening ??= open(player).finally(() => {
+    expireRunLink(player);
+    saveTabRun(player);
+  });
   return opening;
 }
 
@@ -78,6 +83,11 @@ async function open(player: Player): Promise<Opening> {
     } catch (error) {
       problem = error instanceof Error ? error.message : String(error);
     }
+  }
+  try {
+    if (await restoreTabRun(player)) return { ...opened, problem };
+  } catch (error) {
+    problem ??= `What this tab showed cannot be restored: ${error instanceof Error ? error.message : String(error)}`;
   }
   await player.begin(welcome.setup, welcome.until);
   // With reduced motion, the user starts the playback.
