@@ -80,6 +80,40 @@ test('the checker explains an unreadable file and an unchecked trace, ends a les
   await expect(lesson).toBeHidden();
 });
 
+test('pasted logs add up, a rejected one can be corrected, and a reload keeps them @long', async ({ page, demo }) => {
+  const lines = readFileSync(at('examples/loggers/buggy-raft.jsonl'), 'utf8').split('\n');
+  const logOf = (server: string): string =>
+    lines.filter((line) => new RegExp(`"process": ?"${server}"`).test(line)).join('\n');
+  const field = page.getByLabel('Paste a trace');
+  const incomplete = (servers: string) =>
+    page.getByRole('status').filter({ hasText: `events of ${servers} are missing` });
+  await page.goto(`${demo}lab/#check`);
+  await field.pressSequentially('typed');
+  await expect(field).toHaveValue('typed');
+  await field.clear();
+  await field.fill(logOf('a'));
+  await expect(incomplete('b, c')).toBeVisible();
+
+  await press(page, title);
+  const damaged = `{"process": "b" "clock": {}}\n${logOf('b')}`;
+  await field.fill(damaged);
+  await expect(page.getByRole('alert')).toContainText('Pasted trace 2, line 1');
+  await expect(field).toHaveValue(damaged);
+  expect((await new AxeBuilder({ page }).include('.trace-check').analyze()).violations).toEqual([]);
+  await field.fill(logOf('b'));
+  await press(page, 'Check this text');
+  await expect(page.getByText('2 pasted logs are checked as one run')).toBeVisible();
+
+  await page.reload();
+  await expect(page.getByText('2 pasted logs are checked as one run')).toBeVisible();
+  await press(page, title);
+  await field.fill(logOf('c'));
+  await expect(page.getByRole('alert')).toContainText('Leader Completeness');
+  await expect(page.getByText('3 pasted logs are checked as one run')).toBeVisible();
+  await press(page, 'Check only the last');
+  await expect(incomplete('a, b')).toBeVisible();
+});
+
 test('a trace can be pasted, and the keyboard opens its notes @long', async ({ browserContext, demo }) => {
   await browserContext.grantPermissions(['clipboard-read', 'clipboard-write']);
   const page = await browserContext.newPage();

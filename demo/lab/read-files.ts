@@ -4,6 +4,7 @@ import type { ReadTrace } from '../../toolkit/trace/formats/replay.ts';
 import { loadTraceFiles } from '../../toolkit/trace/formats/trace-files.ts';
 import { flightsOf } from '../../toolkit/trace/recording.ts';
 import type { TraceRecord } from '../../toolkit/trace/records.ts';
+import { isPasted } from './pasted-logs.ts';
 
 async function read(files: readonly File[]): Promise<ReadTrace> {
   const texts = await loadTraceFiles(files);
@@ -35,6 +36,9 @@ function qualified({ records, broken, hasComparedCommands }: ReadTrace): readonl
  * @throws Error that names the file, and the line in it
  */
 export async function readFiles(files: readonly File[]): Promise<ReadTrace> {
+  // Among other files, a pasted text without events would pass with a note, and could not be corrected.
+  const last = files.at(-1);
+  if (files.length > 1 && last !== undefined && isPasted(last)) await read([last]);
   const trace = await read(files);
   const { records, broken } = trace;
   const flights = records.some(({ name }) => name === 'Flight') ? [] : flightsOf(records);

@@ -1,13 +1,18 @@
 /** "Check your own Raft": the button and the dialog at `lab/#check`, and the opening of trace files. */
-import { type ReactElement, type RefObject, useState } from 'react';
+import { type ReactElement, type RefObject, useEffect, useRef, useState } from 'react';
 import { Button, Dialog, Heading, Modal } from 'react-aria-components';
 import { maxTraceMegabytes } from '../../toolkit/trace/formats/trace-files.ts';
+import { tabStorage } from '../shared/page-storage.ts';
 import { openFirst } from './opening.ts';
+import { isPasted, withPasted } from './pasted-logs.ts';
 import type { Player } from './player.ts';
-import { pastedFile, TraceFile } from './trace-file.tsx';
+import { openTrace, shownFiles } from './tab-run.ts';
+import { TraceFile } from './trace-file.tsx';
+import { useFrame } from './use-frame.ts';
 import './trace-check.css';
 
 const address = '#check';
+const draftKey = 'flotilla lab draft';
 const sampleName = 'buggy-raft.jsonl';
 const sampleUrl = new URL('../../examples/loggers/buggy-raft.jsonl', import.meta.url).href;
 
@@ -48,31 +53,48 @@ async function fetchSample(): Promise<File[]> {
 export function TraceCheck({ player, input, onOpen, onProblem }: TraceCheckProps): ReactElement {
   const [isShown, setIsShown] = useState(() => location.hash === address);
   const [reading, setReading] = useState<Reading>({ kind: 'idle' });
+  /** The text in the field. It stays there until it has opened as a trace. */
+  const [draft, setDraft] = useState(() => tabStorage.getItem(draftKey) ?? '');
+  useEffect(() => tabStorage.setItem(draftKey, draft), [draft]);
+  const [isAdding, setIsAdding] = useState(true);
+  const pastedCount = useFrame(player, () => shownFiles(player).filter(isPasted).length);
+  const lastPaste = useRef(Promise.resolve());
   const close = (): void => {
     setIsShown(false);
+    setIsAdding(true);
     setReading({ kind: 'idle' });
     if (location.hash === address) history.replaceState(null, '', location.pathname + location.search);
   };
-  const open = async (load: () => Promise<readonly File[]> | readonly File[]): Promise<void> => {
+  /** @returns whether the trace has opened */
+  const open = async (
+    load: () => Promise<readonly File[]> | readonly File[],
+    showsDialog = isShown,
+  ): Promise<boolean> => {
     onProblem(null);
     setReading({ kind: 'busy' });
     try {
       // The page's first view would otherwise replace the trace.
       await openFirst(player);
-      await player.watchFiles(await load());
+      await openTrace(player, await load());
       close();
       onOpen();
-      const { broken } = player.frame;
-      if (broken === null) player.play();
-      else {
-        player.pause();
-        player.seek(broken.at);
-      }
+      return true;
     } catch (error) {
       const problem = error instanceof Error ? error.message : String(error);
-      setReading(isShown ? { kind: 'failed', problem } : { kind: 'idle' });
-      if (!isShown) onProblem(problem);
+      setReading(showsDialog ? { kind: 'failed', problem } : { kind: 'idle' });
+      if (showsDialog) setIsShown(true);
+      else onProblem(problem);
+      return false;
     }
+  };
+  /** Adds a log to the pasted ones that are open, after the previous paste. A rejected log ends up in the field. */
+  const paste = (text: string, source: 'field' | 'page'): void => {
+    const load = (): Promise<readonly File[]> => withPasted(isAdding ? shownFiles(player).filter(isPasted) : [], text);
+    lastPaste.current = lastPaste.current.then(async () => {
+      const hasOpened = await open(load, true);
+      if (hasOpened && source === 'field') setDraft((now) => (now === text ? '' : now));
+      if (!hasOpened && source === 'page') setDraft((now) => (now === '' || now === text ? text : `${now}\n${text}`));
+    });
   };
   return (
     <>
@@ -88,6 +110,7 @@ export function TraceCheck({ player, input, onOpen, onProblem }: TraceCheckProps
         onFiles={(files) => {
           if (files.length > 0) void open(() => files);
         }}
+        onText={(text) => paste(text, 'page')}
       />
       <Modal className="modal" isOpen={isShown} isDismissable onOpenChange={close}>
         <Dialog className="dialog trace-check">
@@ -107,15 +130,34 @@ export function TraceCheck({ player, input, onOpen, onProblem }: TraceCheckProps
               <Button className="primary" onPress={() => input.current?.click()}>
                 Choose files
               </Button>
-              {/* A phone pastes only into a field, and its keyboard may insert the text without a paste event. */}
               <textarea
                 className="trace-paste"
                 aria-label="Paste a trace"
                 placeholder="Or paste a trace here"
-                rows={1}
-                value=""
-                onChange={({ target: { value } }) => void open(() => [pastedFile(value)])}
+                rows={draft === '' ? 1 : 5}
+                spellCheck={false}
+                autoCapitalize="off"
+                autoCorrect="off"
+                value={draft}
+                onChange={({ target: { value } }) => {
+                  setDraft(value);
+                  // A phone's keyboard may insert the clipboard without a paste event.
+                  if (draft === '' && value.length > 1) paste(value, 'field');
+                }}
               />
+              {pastedCount > 0 && (
+                <label className="trace-adding">
+                  <input type="checkbox" checked={isAdding} onChange={({ target }) => setIsAdding(target.checked)} />
+                  <span>{`Add it to the ${pastedCount === 1 ? 'log' : `${pastedCount} logs`} pasted before`}</span>
+                </label>
+              )}
+              {draft !== '' && <Button onPress={() => paste(draft, 'field')}>Check this text</Button>}
+              <div role="status">{reading.kind === 'busy' && <p>Reading the trace…</p>}</div>
+              {reading.kind === 'failed' && (
+                <p role="alert" className="error">
+                  {reading.problem}
+                </p>
+              )}
             </section>
             <section>
               <h3>A sample with a real bug</h3>
@@ -126,12 +168,6 @@ export function TraceCheck({ player, input, onOpen, onProblem }: TraceCheckProps
               </a>
             </section>
           </div>
-          <div role="status">{reading.kind === 'busy' && <p>Reading the trace…</p>}</div>
-          {reading.kind === 'failed' && (
-            <p role="alert" className="error">
-              {reading.problem}
-            </p>
-          )}
           <Formats />
         </Dialog>
       </Modal>

@@ -7,7 +7,9 @@ import { Button } from 'react-aria-components';
 import { LessonLink } from '../lessons/lesson-link.tsx';
 import { ruleStatedAs, splitNote } from '../lessons/taught-rules.ts';
 import { CopyLink } from './copy-link.tsx';
+import { isPasted, withPasted } from './pasted-logs.ts';
 import type { Player } from './player.ts';
+import { openTrace, shownFiles } from './tab-run.ts';
 import { linkTo } from './trace-link.ts';
 import { useFrame } from './use-frame.ts';
 
@@ -15,12 +17,11 @@ interface TraceFileProps {
   /** To be clicked for a choice of files. */
   readonly input: RefObject<HTMLInputElement | null>;
   readonly onFiles: (files: readonly File[]) => void;
+  readonly onText: (text: string) => void;
 }
 
-export const pastedFile = (text: string): File => new File([text], 'Pasted trace');
-
 /** Reports the files that are chosen, and what is dropped or pasted anywhere on the page. */
-export function TraceFile({ input, onFiles }: TraceFileProps): ReactElement {
+export function TraceFile({ input, onFiles, onText }: TraceFileProps): ReactElement {
   useEffect(() => {
     const drop = (event: DragEvent): void => {
       if (event.dataTransfer?.types.includes('Files') !== true) return;
@@ -29,14 +30,15 @@ export function TraceFile({ input, onFiles }: TraceFileProps): ReactElement {
     };
     const paste = (event: ClipboardEvent): void => {
       const { target, clipboardData } = event;
-      const isForField = target instanceof Element && target.matches(':read-write:not(.trace-paste)');
-      if (isForField || clipboardData === null) return;
-      event.preventDefault();
+      if (clipboardData === null) return;
       // A file manager also offers the names of copied files as text.
       const { files } = clipboardData;
+      const fields = files.length > 0 ? ':read-write:not(.trace-paste)' : ':read-write';
+      if (target instanceof Element && target.matches(fields)) return;
+      event.preventDefault();
       const text = clipboardData.getData('text/plain');
       if (files.length > 0) onFiles([...files]);
-      else if (text !== '') onFiles([pastedFile(text)]);
+      else if (text !== '') onText(text);
     };
     addEventListener('paste', paste);
     addEventListener('dragover', drop);
@@ -46,7 +48,7 @@ export function TraceFile({ input, onFiles }: TraceFileProps): ReactElement {
       removeEventListener('dragover', drop);
       removeEventListener('drop', drop);
     };
-  }, [onFiles]);
+  }, [onFiles, onText]);
   return (
     <input
       ref={input}
@@ -76,6 +78,7 @@ export function BrokenRule({ player }: { readonly player: Player }): ReactElemen
     return remarks.length === 0 ? null : (
       <div role="status" className="violation remark">
         {remarks[0]} <Notes notes={remarks.slice(1)} />
+        <PastedLogs player={player} />
       </div>
     );
   }
@@ -96,6 +99,24 @@ export function BrokenRule({ player }: { readonly player: Player }): ReactElemen
         </Button>
         <CopyLink player={player} label="Copy a link to submit" address={() => linkTo(recording, at)} />
       </div>
+      <PastedLogs player={player} />
+    </div>
+  );
+}
+
+/** Says that pasted logs add up, since those of two runs would show violations that neither has. */
+function PastedLogs({ player }: { readonly player: Player }): ReactElement | null {
+  const count = useFrame(player, () => shownFiles(player).filter(isPasted).length);
+  const keepLast = async (): Promise<void> => {
+    const last = shownFiles(player).at(-1);
+    if (last !== undefined) await openTrace(player, await withPasted([], await last.text()));
+  };
+  if (count === 0) return null;
+  if (count === 1) return <div>Paste another server’s log to add it.</div>;
+  return (
+    <div>
+      {`${count} pasted logs are checked as one run. `}
+      <Button onPress={() => void keepLast()}>Check only the last</Button>
     </div>
   );
 }

@@ -1,5 +1,7 @@
 /** Tests reading trace files as users save and submit them, through the same code as the visualizer. */
+import { readFileSync } from 'node:fs';
 import { describe, expect, test, vi } from 'vitest';
+import { withPasted } from '../../../demo/lab/pasted-logs.ts';
 import { readFiles } from '../../../demo/lab/read-files.ts';
 import { fileInLink, linkTo } from '../../../demo/lab/trace-link.ts';
 import { Recording } from '../../../toolkit/trace/recording.ts';
@@ -61,6 +63,26 @@ describe('reading trace files', () => {
     [{ at: 7, name: 'Note', text: '', nodes: [] }, 'This is a Flotilla recording. It is played, but not checked.'],
   ])('says so if nothing was checked', async (line, remark) => {
     expect(remarksIn(await readFiles([file(linesOf(line))]))).toEqual([remark]);
+  });
+
+  // The lines of b prove a violation by themselves.
+  test.each(['a', 'c'])('does not pass the lines of server %s alone, of a faulty run', async (server) => {
+    const sample = readFileSync(new URL('../../../examples/loggers/buggy-raft.jsonl', import.meta.url), 'utf8');
+    const own = sample.split('\n').filter((line) => new RegExp(`"process": ?"${server}"`).test(line));
+    const others = ['a', 'b', 'c'].filter((name) => name !== server).join(', ');
+    const [summary] = remarksIn(await readFiles([file(own.join('\n'))]));
+    expect(summary).toMatch(new RegExp(`^This check is incomplete: events of ${others} are missing`));
+  });
+
+  test('says that only one server has events, if nothing names the others', async () => {
+    expect(remarksIn(await readFiles([file(stands)]))[0]).toMatch(/^This check is incomplete: only a has events/);
+  });
+
+  test('adds a pasted log once, and rejects one without events', async () => {
+    const logs = await withPasted(await withPasted([], stands), votes);
+    expect(membersAtEnd(await readFiles(logs))).toHaveLength(2);
+    expect(await withPasted(logs, `${stands}\n`)).toBe(logs);
+    await expect(readFiles(await withPasted(logs, 'no trace'))).rejects.toThrow('Pasted trace 3');
   });
 
   test('merges several files even if one is truncated and one is empty', async () => {
