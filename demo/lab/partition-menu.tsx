@@ -53,18 +53,27 @@ const divisions: Readonly<Record<string, Division>> = {
   heal: { label: 'Heal all links', actions: () => [{ kind: 'heal-all' }] },
 };
 
+/** A division replaces the cuts that there are. Added to them, it would not be what its label says. */
+function divide(picture: Picture, division: Division): readonly ClusterAction[] {
+  const hasCuts = [...picture.links.values()].some(({ isCut }) => isCut);
+  const actions = division.actions(picture);
+  return hasCuts && division !== divisions.heal ? [{ kind: 'heal-all' }, ...actions] : actions;
+}
+
 export function PartitionMenu({ player }: { readonly player: Player }): ReactElement {
   return (
     <MenuTrigger>
       <Button>Partition</Button>
       <Popover className="popover">
-        <Menu
-          className="menu"
-          onAction={(key) => void player.act(...(divisions[String(key)]?.actions(player.frame.picture) ?? []))}
-        >
-          {Object.entries(divisions).map(([key, { label }]) => (
-            <MenuItem key={key} id={key} className="menu-item">
-              {label}
+        <Menu className="menu">
+          {Object.entries(divisions).map(([key, division]) => (
+            <MenuItem
+              key={key}
+              id={key}
+              className="menu-item"
+              onAction={() => void player.act(...divide(player.frame.picture, division))}
+            >
+              {division.label}
             </MenuItem>
           ))}
         </Menu>
