@@ -27,7 +27,7 @@ export function requestsAt(operations: readonly OperationRecord[], time: number)
   return [...concurrent, latest].slice(-mostClients).map((operation) => requestAt(operation, time));
 }
 
-function requestAt({ node, text, returned, outcome, answer }: OperationRecord, time: number): ClientRequest {
+export function requestAt({ node, text, returned, outcome, answer }: OperationRecord, time: number): ClientRequest {
   const status = returned === null || returned > time || outcome === null ? 'waiting' : outcome;
   const isRead = text.endsWith('?');
   const value = answer === null || answer === 'null' ? 'no value' : answer.replaceAll('"', '');

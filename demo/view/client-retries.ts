@@ -1,5 +1,5 @@
 /**
- * Finds the retries of clients' writes in the records of a simulated run, which do not name them.
+ * Follows clients' requests through the records of a simulated run, which name neither their entries nor their retries.
  *
  * A member sends a write again until it has a result: in a `Propose` message, or by appending it if it leads. A
  * `Propose` identifies writes by sequence numbers, which count the member's writes since its start. An entry has only
@@ -9,19 +9,38 @@ import type { NodeId } from 'flotilla';
 import { type MemberPicture, termIn } from '../../toolkit/trace/picture.ts';
 import type { EntryRecord, FlightRecord, OperationRecord, TraceRecord } from '../../toolkit/trace/records.ts';
 
-/** A member has submitted the write of its client again. */
-export interface Retry {
+/** A member has submitted the write of its client. */
+export interface Submission {
   readonly write: OperationRecord;
+  readonly isRetry: boolean;
   /** The receiver, which is the member itself if it leads. */
   readonly to: NodeId;
 }
 
+/** A leader has appended a write. */
+export interface Append {
+  readonly entry: EntryRecord;
+  readonly leader: NodeId;
+  readonly at: number;
+  committedAt: number | null;
+}
+
+/** The way of a request, as far as it is recorded. A read has no sends and no appends. */
+export interface Trail {
+  /** Its member knew no leader when it arrived. */
+  readonly wasHeld: boolean;
+  readonly sends: { readonly at: number; readonly to: NodeId }[];
+  readonly appends: Append[];
+  /** When its member first went down after it had arrived. */
+  droppedAt: number | null;
+}
+
 interface Write {
   readonly operation: OperationRecord;
+  readonly trail: Trail;
   /** The names of the messages that have carried it, in order. Its member's own appends count as messages. */
   readonly attempts: string[];
   readonly flights: Map<number, FlightRecord>;
-  readonly entries: EntryRecord[];
 }
 
 /** A write that a leader may be appending, with the attempt that brought it, and the time of its arrival. */
@@ -41,6 +60,16 @@ export class ClientRetries {
   /** The writes of each member since its start, in the order of their sequence numbers. */
   readonly #sessions: Map<NodeId, Write[]> = new Map();
   readonly #retriedEntries: Set<string> = new Set();
+  readonly #trails: Map<number, Trail> = new Map();
+  /** The trails of each member's requests since it last went down. */
+  readonly #trailsOfMember: Map<NodeId, Trail[]> = new Map();
+  /** The appends that no member has committed or overtaken yet. */
+  readonly #undecided: Set<Append> = new Set();
+
+  /** Returns the trail of the operation with this id. */
+  trailOf(id: number): Trail | undefined {
+    return this.#trails.get(id);
+  }
 
   /** Returns whether a leader has appended this entry for a retry. */
   isRetry(entry: EntryRecord): boolean {
@@ -48,46 +77,68 @@ export class ClientRetries {
   }
 
   /**
-   * Takes the next record, and returns the retries that it shows.
+   * Takes the next record, and returns the submissions that it shows.
    * @param members the members before the record
    */
-  take(record: TraceRecord, members: ReadonlyMap<NodeId, MemberPicture>): readonly Retry[] {
+  take(record: TraceRecord, members: ReadonlyMap<NodeId, MemberPicture>): readonly Submission[] {
     if (record.name === 'Flight') return record.msg.kind === 'Propose' ? this.#sent(record) : [];
-    if (record.name === 'Operation') this.#operation(record);
+    if (record.name === 'Operation') this.#operation(record, members.get(record.node));
+    if (record.name === 'InitState' || (record.name === 'Condition' && record.condition === 'gone'))
+      this.#wentDown(record.node, record.at);
+    if (record.name === 'Commit') this.#committed(record.state.commit, members.get(record.node), record.at);
     if (record.name === 'InitState') this.#sessions.delete(record.node);
     if (record.name !== 'Replicate') return [];
     const leader = members.get(record.node);
     return leader === undefined ? [] : this.#appended(record.entry, leader, record.at);
   }
 
-  #operation(operation: OperationRecord): void {
+  #wentDown(node: NodeId, at: number): void {
+    for (const trail of this.#trailsOfMember.get(node) ?? []) trail.droppedAt = at;
+    this.#trailsOfMember.delete(node);
+  }
+
+  #committed(commit: number, member: MemberPicture | undefined, at: number): void {
+    for (const append of this.#undecided) {
+      const { index, term } = append.entry;
+      const committedTerm = member === undefined || index > commit ? undefined : termIn(member.log, index);
+      if (committedTerm === undefined) continue;
+      if (committedTerm === term) append.committedAt = at;
+      this.#undecided.delete(append);
+    }
+  }
+
+  #operation(operation: OperationRecord, member: MemberPicture | undefined): void {
     const { id, node, text, outcome } = operation;
-    if (text.endsWith('?') || outcome === 'unknown') return;
+    if (outcome === 'unknown') return;
     if (outcome !== null) {
       this.#open.delete(id);
       return;
     }
-    const write: Write = { operation, attempts: [], flights: new Map(), entries: [] };
+    const trail: Trail = { wasHeld: member?.leader === null, sends: [], appends: [], droppedAt: null };
+    this.#trails.set(id, trail);
+    this.#trailsOfMember.set(node, [...(this.#trailsOfMember.get(node) ?? []), trail]);
+    if (text.endsWith('?')) return;
+    const write: Write = { operation, trail, attempts: [], flights: new Map() };
     this.#open.set(id, write);
     this.#sessions.set(node, [...(this.#sessions.get(node) ?? []), write]);
   }
 
-  #sent(flight: FlightRecord): readonly Retry[] {
+  #sent(flight: FlightRecord): readonly Submission[] {
     const { proposer, sequence, count, attempt, from, to } = flight.msg;
     // The library's own proposals have no attempt.
     if (attempt === undefined) return [];
     const first = Number(sequence) - 1;
     const writes = this.#sessions.get(proposer as NodeId)?.slice(first, first + Number(count)) ?? [];
     for (const { flights } of writes) flights.set(flight.id, flight);
-    return from === proposer ? writes.flatMap((write) => attempted(write, attemptOf(flight), to)) : [];
+    return from === proposer ? writes.flatMap((write) => attempted(write, attemptOf(flight), to, flight.sent)) : [];
   }
 
-  #appended(entry: EntryRecord, leader: MemberPicture, now: number): readonly Retry[] {
+  #appended(entry: EntryRecord, leader: MemberPicture, now: number): readonly Submission[] {
     // A leader appends a write once in its term, and not at all if it has applied it.
-    const isKnown = ({ index, term }: EntryRecord): boolean =>
+    const isKnown = ({ entry: { index, term } }: Append): boolean =>
       term === entry.term || (index <= leader.applied && termIn(leader.log, index) === term);
     const [arrival] = [...this.#open.values()]
-      .filter(({ operation, entries }) => operation.text === entry.text && !entries.some(isKnown))
+      .filter(({ operation, trail }) => operation.text === entry.text && !trail.appends.some(isKnown))
       .flatMap((write): Arrival[] =>
         write.operation.node === leader.id
           ? [{ write, attempt: `append ${entry.term}`, at: now }]
@@ -96,10 +147,12 @@ export class ClientRetries {
       .sort((one, other) => other.at - one.at);
     if (arrival === undefined) return [];
     const { write, attempt } = arrival;
-    const retries = attempted(write, attempt, leader.id);
+    const submissions = attempted(write, attempt, leader.id, now);
     if (write.attempts[0] !== attempt) this.#retriedEntries.add(keyOf(entry));
-    write.entries.push(entry);
-    return retries;
+    const append: Append = { entry, leader: leader.id, at: now, committedAt: null };
+    write.trail.appends.push(append);
+    this.#undecided.add(append);
+    return submissions;
   }
 }
 
@@ -109,9 +162,10 @@ function arrivalsOf(write: Write, leader: NodeId, now: number): Arrival[] {
     .map((flight) => ({ write, attempt: attemptOf(flight), at: flight.due }));
 }
 
-/** Notes an attempt, and returns it as a retry if it is new and not the first. */
-function attempted({ operation, attempts }: Write, attempt: string, to: NodeId): Retry[] {
+/** Notes an attempt, and returns it as a submission if it is new. */
+function attempted({ operation, trail, attempts }: Write, attempt: string, to: NodeId, at: number): Submission[] {
   if (attempts.includes(attempt)) return [];
   attempts.push(attempt);
-  return attempts.length > 1 ? [{ write: operation, to }] : [];
+  trail.sends.push({ at, to });
+  return [{ write: operation, to, isRetry: attempts.length > 1 }];
 }

@@ -39,6 +39,9 @@ export function shortNameOf(id: NodeId): string {
   return letterOf(id).replace(/^([\w-])[ -~]{3,}?(\d{1,3})$/, '$1$2');
 }
 
+/** A moment of a run, given in milliseconds. */
+export const secondsOf = (time: number): string => `${(time / 1000).toFixed(1)}\u00a0s`;
+
 /** Terms take turns with six colours and six shapes: `shared/palette.css` has the colours. */
 export function termClass(term: number): string {
   return `term-${term % 6}`;

@@ -1,11 +1,20 @@
 /** Summarizes a growing recording: each member's intervals in one role and term, and one sentence per event. */
 import type { NodeId } from 'flotilla';
-import { draw, emptyPicture, lastOf, type MemberPicture, type Picture, termIn } from '../../toolkit/trace/picture.ts';
+import {
+  draw,
+  emptyPicture,
+  lastOf,
+  type MemberPicture,
+  pathOf,
+  type Picture,
+  termIn,
+} from '../../toolkit/trace/picture.ts';
 import type { Recording } from '../../toolkit/trace/recording.ts';
-import type { Condition, EntryRecord, LinkRecord, TraceRecord } from '../../toolkit/trace/records.ts';
-import { ClientRetries, type Retry } from './client-retries.ts';
+import type { Condition, EntryRecord, LinkRecord, LinksRecord, TraceRecord } from '../../toolkit/trace/records.ts';
+import { ClientRetries, type Submission, type Trail } from './client-retries.ts';
 import { describeChange, type LinkTrouble, troubleOf } from './link-troubles.ts';
 import { letterOf, unreachable, withLetters } from './names.ts';
+import { StepDowns } from './step-downs.ts';
 import { Truncations } from './truncations.ts';
 
 /** A member was the same from a moment until the next interval. */
@@ -26,6 +35,14 @@ export interface TimelineEvent {
   readonly topic?: 'truncation' | 'retry';
 }
 
+/** Links were cut from one moment until another, which is null while they still are. */
+export interface Partition {
+  readonly from: number;
+  to: number | null;
+  /** The cluster just after the cut. */
+  readonly picture: Picture;
+}
+
 const lettersOf = (ids: readonly NodeId[]): string => ids.map(letterOf).join(' ');
 
 export class Timeline {
@@ -34,6 +51,8 @@ export class Timeline {
   readonly #events: TimelineEvent[] = [];
   readonly #truncations = new Truncations();
   readonly #retries = new ClientRetries();
+  readonly #stepDowns = new StepDowns();
+  readonly #partitions: Partition[] = [];
   /** The cluster before the next record. */
   #picture = emptyPicture;
   #done = 0;
@@ -63,6 +82,18 @@ export class Timeline {
     return this.#events;
   }
 
+  /** In the order of time. Each further cut begins another one. */
+  get partitions(): readonly Partition[] {
+    this.#follow();
+    return this.#partitions;
+  }
+
+  /** Returns the way of the operation with this id, up to the end of the recording. */
+  trailOf(id: number): Trail | undefined {
+    this.#follow();
+    return this.#retries.trailOf(id);
+  }
+
   /** Returns whether a leader has appended this entry for a client's retry. */
   readonly isRetry = (entry: EntryRecord): boolean => {
     this.#follow();
@@ -87,8 +118,16 @@ export class Timeline {
     const explain = (topic: 'truncation' | 'retry', text: string, node: NodeId): void => {
       this.#events.push({ at, text, nodes: [node], weight: 'great', topic });
     };
-    for (const retry of this.#retries.take(record, members)) explain('retry', retryText(retry), retry.write.node);
+    for (const submission of this.#retries.take(record, members)) {
+      const { write, to, isRetry } = submission;
+      if (isRetry) explain('retry', retryText(submission), write.node);
+      else if (to !== write.node)
+        this.#say(at, `${letterOf(write.node)} forwards the write (${write.text}) to ${letterOf(to)}.`, [write.node]);
+    }
+    if (record.name === 'Operation' && record.outcome === null && members.get(record.node)?.leader === null)
+      this.#say(at, `${letterOf(record.node)} knows no leader, so the request waits (${record.text}).`, [record.node]);
     if (!('role' in record)) return;
+    this.#stepDowns.take(record);
     const { node } = record;
     if (record.name === 'Replicate' && this.#retries.isRetry(record.entry)) {
       const { index, term, text } = record.entry;
@@ -101,6 +140,7 @@ export class Timeline {
 
   #take(record: TraceRecord): void {
     if (record.name === 'Links') {
+      this.#notePartition(record);
       this.#linksChanged(record.at, record.links);
       return;
     }
@@ -117,6 +157,15 @@ export class Timeline {
     if (!('node' in record)) return;
     if (record.name === 'Condition') this.#condition(record);
     else if ('role' in record) this.#event(record);
+  }
+
+  #notePartition(record: LinksRecord): void {
+    const { at, links } = record;
+    const cuts = links.filter(({ isCut }) => isCut);
+    const latest = this.#partitions.at(-1);
+    if (cuts.length === 0 && latest !== undefined) latest.to ??= at;
+    if (cuts.some(({ from, to }) => this.#picture.links.get(pathOf(from, to))?.isCut !== true))
+      this.#partitions.push({ from: at, to: null, picture: draw(this.#picture, record) });
   }
 
   #linksChanged(at: number, links: readonly LinkRecord[]): void {
@@ -143,8 +192,11 @@ export class Timeline {
       running: 'is back',
     };
     const name = letterOf(node);
-    const last = this.#events.at(-1);
-    if (condition === 'gone' && last?.at === at && last.text === `${name} steps down.`) this.#events.pop();
+    // A leader that closes steps down first, which is no news of its own.
+    const stepDown = this.#events.findLastIndex(
+      (event) => event.at === at && event.text.startsWith(`${name} steps down`),
+    );
+    if (condition === 'gone' && stepDown >= 0) this.#events.splice(stepDown, 1);
     this.#say(at, `${name} ${texts[condition]}.`, [node]);
   }
 
@@ -158,7 +210,11 @@ export class Timeline {
     if (isNew) {
       const isFirst = (this.#intervals.get(node)?.length ?? 0) < 2;
       if (!isFirst && !wasThere) this.#say(at, `${name} is back.`, [node]);
-      if (wasThere && before.role === 'leader' && role !== 'leader') this.#say(at, `${name} steps down.`, [node]);
+      if (wasThere && before.role === 'leader' && role !== 'leader') {
+        const leader = this.#picture.members.get(node);
+        const reason = leader === undefined ? null : this.#stepDowns.reasonFor(record, leader);
+        this.#say(at, `${name} steps down${reason === null ? '' : `: ${reason}`}.`, [node]);
+      }
       if (role === 'candidate') this.#say(at, `${name} starts an election for term ${term}.`, [node]);
       const led = before?.role === 'leader' && before.term === term;
       if (role === 'leader' && !led) this.#say(at, `${name} becomes leader in term ${term}.`, [node]);
@@ -211,7 +267,7 @@ export class Timeline {
   }
 }
 
-function retryText({ write: { node, text }, to }: Retry): string {
+function retryText({ write: { node, text }, to }: Submission): string {
   const name = letterOf(node);
   const how = to === node ? `${name} now leads` : `${name} sends it to ${letterOf(to)}`;
   return `The client of ${name} has no result yet, so its write is retried (${text}): ${how}.`;
