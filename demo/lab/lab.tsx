@@ -30,6 +30,7 @@ import { PartitionMenu } from './partition-menu.tsx';
 import type { Player } from './player.ts';
 import { openFirst, thePlayer } from './opening.ts';
 import { usePresenting } from './presenting.ts';
+import { RequestList } from './request-list.tsx';
 import { onceRunChanges } from './run-link.ts';
 import { press, useShortcuts } from './shortcuts.ts';
 import { SpaceTimeView } from './space-time-view.tsx';
@@ -184,6 +185,17 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
   const isHinted = !hasChosenMember && selection === null && lesson === null && recordedMs === null && !isKiosk;
   const isTaught = lesson !== null || task !== null;
   const everythingSwitch = <EverythingSwitch isOn={showsAll} onChange={setShowsAll} />;
+  const requests = recordedMs === null && (lesson === null || showsAll) && (
+    <RequestList
+      player={player}
+      timeline={timeline}
+      isTaught={isTaught}
+      onShow={(at, id) => {
+        seek(at);
+        setSelection({ kind: 'member', id });
+      }}
+    />
+  );
   const workbench = (
     <div className="workbench">
       {!isEmbedded && (
@@ -235,6 +247,7 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
       <aside>
         {!isTaught && (
           <>
+            {requests}
             {member !== undefined && <MemberDetails player={player} timeline={timeline} id={member} />}
             <RunEventLog player={player} timeline={timeline} onSeek={seek} />
           </>
@@ -302,6 +315,7 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
         )}
         {member !== undefined && (
           <MemberPanel player={player} id={member}>
+            {isTaught && requests}
             {isTaught && <MemberDetails player={player} timeline={timeline} id={member} />}
           </MemberPanel>
         )}
