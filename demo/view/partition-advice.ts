@@ -38,7 +38,8 @@ export function adviceAt(recording: Recording, timeline: Timeline, time: number)
   const now = picture.members.get(leader.id);
   const stillLeads = now?.role === 'leader' && now.term === leader.term;
   const cutOff = recording.pictureAt(isHealed ? to : time).members.get(leader.id);
-  const hasOwnEntries = cutOff?.log.entries.some(({ index }) => index > cutOff.commit) === true;
+  const hasOwnEntries =
+    cutOff?.log.entries.some(({ index, kind }) => kind !== 'empty' && index > cutOff.commit) === true;
   if (!isHealed && (stillLeads || hasOwnEntries)) return null;
   const reason = hasOwnEntries
     ? `no other leader has replaced the entries of ${name}`
