@@ -1,6 +1,6 @@
 /**
- * Remembers a page's cluster, so that a reload or a later visit resumes it. A page that is open twice has two clusters,
- * each in a numbered slot that a Web Lock protects.
+ * Remembers a page's cluster, so that a reload or a later visit resumes it. Each cluster is in a numbered slot that
+ * a Web Lock protects. A second tab either claims a slot of its own, or shares the first.
  */
 import { browserStorage, tabStorage } from '../shared/page-storage.ts';
 import { startProblem, storageBlocked } from '../shared/start-problem.ts';
@@ -40,6 +40,9 @@ export interface ClusterSlot {
 /** How long a reloaded page waits for its slot, which the previous page may still be releasing. */
 const reloadGraceMs = 1000;
 const mostSlots = 50;
+/** How long a tab waits for the cluster that another is creating. */
+const creationMs = 15_000;
+const lookEveryMs = 200;
 
 const keyOf = (page: string, slot: number): string => `flotilla demo cluster ${page} ${slot}`;
 const lastSlotKey = (page: string): string => `flotilla demo cluster ${page}`;
@@ -136,6 +139,25 @@ export interface FoundSlot {
   readonly slot: ClusterSlot;
   /** False if another page has claimed it. */
   readonly isClaimed: boolean;
+}
+
+/** Finds the page's first slot, which all tabs share, and claims it if it is free. */
+export async function shareSlot(page: string): Promise<FoundSlot> {
+  const problem = startProblem();
+  if (problem !== null) throw new Error(problem);
+  const record = recordAt(keyOf(page, 1));
+  const deadline = performance.now() + creationMs;
+  while (performance.now() < deadline) {
+    const claimed = await claim(page, 1);
+    if (claimed !== null) return { slot: { ...claimed, isOneOfSeveral: false }, isClaimed: true };
+    const saved = record.read();
+    if (saved?.stores !== undefined)
+      return { slot: { ...record, saved, reset: null, isOneOfSeveral: false }, isClaimed: false };
+    // The stores of 0.6.0 cannot move between tabs.
+    if (saved !== null) break;
+    await new Promise((resolve) => setTimeout(resolve, lookEveryMs));
+  }
+  return { slot: await claimSlot(page), isClaimed: true };
 }
 
 /** Finds the slot of an invite's cluster, and claims it if it is free. Resolves with null if there is none. */

@@ -6,7 +6,7 @@ import { forgetGroup, hasInvite, joinGroup } from 'flotilla';
 import { breakableLinks } from '../../toolkit/devtools/link-breaker.ts';
 import { FrameCluster } from '../cluster/frame-cluster.ts';
 import { probeLinks } from '../cluster/link-probe.ts';
-import { claimSlot, findSlotOf, type FoundSlot } from '../cluster/saved-cluster.ts';
+import { findSlotOf, type FoundSlot, shareSlot } from '../cluster/saved-cluster.ts';
 import { timing } from '../cluster/timing.ts';
 import type { MemberName } from '../cluster/trace-channel.ts';
 import { tabStorage } from '../shared/page-storage.ts';
@@ -63,8 +63,8 @@ async function openByAddress(): Promise<Session> {
   if (!isSecureContext) return { kind: 'failed', error: notSecure };
   if (!canStore()) return { kind: 'failed', error: storageBlocked };
   const { hash } = location;
-  const found = hasInvite(hash) ? await findSlotOf('live', hash) : { slot: await claimSlot('live'), isClaimed: true };
-  return (found && (await openCluster(found))) ?? join(inviteAt(location.hash));
+  const found = hasInvite(hash) ? await findSlotOf('live', hash) : await shareSlot('live');
+  return (found && (await openCluster(found))) ?? join(inviteAt(found?.slot.saved?.invite ?? hash));
 }
 
 /** Runs this tab's share of the browser's own cluster. Resolves with null if it can have no member of it. */
@@ -73,10 +73,7 @@ async function openCluster({ slot, isClaimed }: FoundSlot): Promise<Session | nu
   // A page of an earlier release does not hand its members over, and the stores of 0.6.0 cannot move.
   if (!isClaimed && (!isRunning || slot.saved?.stores === undefined)) return null;
   const own = await claimTab(slot);
-  if (own === null) {
-    history.replaceState(null, '', slot.saved?.invite);
-    return null;
-  }
+  if (own === null) return null;
   const sharing = { lock: tabLock(slot, own), isRunning: isRunning && slot.saved?.stores !== undefined };
   const cluster = new FrameCluster<ClassMember>({ page: 'member.html', slot, ...sharing, ...(await probeLinks()) });
   // The page's address is the invite, so that others can join with it.
