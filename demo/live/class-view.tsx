@@ -92,7 +92,7 @@ export function ClassView({ classroom, home: homeOf, children }: ClassViewProps)
             {timeline && <Events {...{ timeline, seen }} count={timeline.events.length} onSeek={setSeen} />}
             <section className="panel agreed" aria-label="State">
               <h2>Replicated state</h2>
-              <State group={group} />
+              <State group={group} hasLeader={group?.status().noLeader === null} />
             </section>
           </aside>
         </div>
@@ -148,9 +148,22 @@ const Events = memo(function Events({ timeline, seen, onSeek }: EventsProps): Re
   return <EventLog timeline={timeline} time={seen ?? Number.POSITIVE_INFINITY} onSeek={onSeek} />;
 });
 
-const State = memo(function State({ group }: { readonly group: DemoGroup | null }): ReactElement {
-  const rows = Object.entries(useTable(group));
-  if (rows.length === 0) return <p className="quiet">Nothing is set yet.</p>;
+interface StateProps {
+  readonly group: DemoGroup | null;
+  readonly hasLeader: boolean;
+}
+
+/** Only a member that is in touch with a leader can tell that the cluster has no data. */
+function explainEmptyState({ group, hasLeader }: StateProps): string {
+  if (group === null) return 'No member is running in this tab, so it cannot show the state.';
+  return hasLeader
+    ? 'Nothing is set yet.'
+    : 'This member’s copy is empty. It may be behind until it hears from a leader.';
+}
+
+const State = memo(function State(props: StateProps): ReactElement {
+  const rows = Object.entries(useTable(props.group));
+  if (rows.length === 0) return <p className="quiet">{explainEmptyState(props)}</p>;
   return (
     <table className="state">
       <thead>
