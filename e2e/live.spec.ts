@@ -34,7 +34,7 @@ async function propose(page: Page, command: string): Promise<void> {
   await page.getByLabel('Command').fill(command);
   await page.getByLabel('Command').press('Enter');
   // On a busy machine the page may report a timeout first. It still shows the final outcome.
-  await expect(page.locator('.outcome')).toHaveText(/^Committed in \d+ ms/);
+  await expect(page.locator('.outcome').first()).toHaveText(/^Committed in \d+ ms/);
 }
 
 async function expectState(page: Page, key: string, value: string): Promise<void> {
@@ -109,6 +109,29 @@ test('each of three tabs closes in turn while it leads, and the other two elect 
   }
 });
 
+test('tabs at the plain address share a cluster, and each can bring back the others’ members @long', async ({
+  openTab,
+}) => {
+  const tabs = await Promise.all([openTab(), openTab(), openTab()]);
+  const [first, second, third] = tabs;
+  for (const tab of tabs) await expect(tab.locator('.window .role')).toHaveText([/Follower|Leader/]);
+  await propose(first, 'set x 1');
+  for (const tab of tabs) await expectState(tab, 'x', '1');
+  for (const tab of [second, third]) {
+    await tab.getByRole('button', { name: /^Close [ABC]$/ }).click();
+    await expect(tab.getByRole('region', { name: 'State' })).toContainText('No member is running in this tab');
+  }
+  await press(first, 'Start over');
+  await expect(first.getByRole('alertdialog')).toContainText('Delete this cluster?');
+  await press(first, 'Keep it');
+  await choose(first, 'Start over');
+  await press(first, 'Keep it');
+  await first.getByRole('button', { name: /^Bring back [ABC] and [ABC]$/ }).click();
+  await expectMembers(first, 3);
+  await propose(first, 'add x 1');
+  for (const tab of tabs) await expectState(tab, 'x', '2');
+});
+
 test('the members of closed tabs return to the last tab, and to a later visit @long', async ({ openTab }) => {
   const [first] = await openClass(openTab, 0);
   const second = await addTab(first);
@@ -171,7 +194,7 @@ test('two tabs of another device show all members, commands and unique names, an
   await expect.poll(() => second.getByRole('cell', { name: 'add boats 1' }).count()).toBeGreaterThanOrEqual(15);
   await first.getByLabel('Command').fill('sail away');
   await first.getByLabel('Command').press('Enter');
-  await expect(first.locator('.outcome')).toContainText('Unknown command');
+  await expect(first.locator('.outcome').first()).toContainText('Unknown command');
   const invite = second.url();
   await choose(second, 'Leave the class');
   await expect(member(first, 'gone')).toHaveCount(1);
@@ -301,6 +324,7 @@ test('visitors get no vote, and a cluster without a majority names its absent vo
   expect(await accessibilityViolations(page)).toEqual([]);
   const invite = page.url();
   await press(page, 'Start over');
+  await press(page, 'Delete and start over');
   await expect(page).not.toHaveURL(invite);
   await expectMembers(page, 3);
   await expect(page.getByText('Nothing is set yet')).toBeVisible();

@@ -26,17 +26,18 @@ interface ClassMenuProps {
   readonly classroom: Classroom | null;
   /** The page's own cluster, if it has one. */
   readonly cluster?: FrameCluster<ClassMember>;
+  readonly askToStartOver?: () => void;
   readonly canAdd?: boolean;
   readonly lacksWebRtc?: boolean;
 }
 
 export const ClassMenu: NamedExoticComponent<ClassMenuProps> = memo(function ClassMenu(props) {
-  const { group, classroom, cluster, canAdd = false, lacksWebRtc = false } = props;
+  const { group, classroom, cluster, askToStartOver, canAdd = false, lacksWebRtc = false } = props;
   const hasAccess = usePhonesCanJoin(group?.invite ?? null);
   const canPhonesJoin = hasAccess === true && !lacksWebRtc;
   const actions: Readonly<Record<string, () => void>> = {
     'Save the run': () => classroom && saveRun(classroom),
-    ...(cluster ? { 'Start over': () => void cluster.startOver() } : { 'Leave the class': demoSession.leave }),
+    ...(askToStartOver ? { 'Start over': askToStartOver } : { 'Leave the class': demoSession.leave }),
   };
   return (
     <div className="cluster-menu" role="toolbar" aria-label="Class">

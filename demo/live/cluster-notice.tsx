@@ -34,33 +34,35 @@ interface ClusterNoticeProps {
   readonly frames: readonly Frame<ClassMember>[];
   readonly collector: TraceCollector | null;
   readonly picture: Picture;
+  readonly askToStartOver: () => void;
 }
 
 /** For the page that runs the cluster. */
 export function ClusterNotice(props: ClusterNoticeProps): ReactElement {
-  const { cluster, tabs, home, frames, collector, picture } = props;
+  const { cluster, tabs, home, frames, collector, picture, askToStartOver } = props;
   const fallback = useLinkFallback(cluster, frames, collector);
   if (fallback !== null) return <Notice title="Still connecting" text={fallback} />;
   const failed = frames.find((frame) => frame.state === 'failed');
   const down = frames.flatMap(({ name, state }) => (state === 'closed' || state === 'failed' ? name : []));
   const quorum = frames.some(({ state }) => state === 'opening') ? null : describeQuorum(picture);
-  const reopen = (): void => {
-    for (const name of down) cluster.reopen(name);
-    tabs.returnNow();
-  };
   const handle = frames
     .flatMap((frame) => (frame.state === 'open' ? frame.handle : []))
     .find(({ member }) => member === home);
-  const stopped = [...down, ...Object.keys(tabs.layout?.returns ?? {})].sort();
+  const { holders = {}, returns = {} } = tabs.layout ?? {};
+  const running = [...picture.members.values()].flatMap(({ id, condition }) =>
+    condition === 'running' ? letterOf(id) : [],
+  );
+  const downElsewhere = Object.keys(holders).filter(
+    (name) => !running.includes(name) && frames.every((frame) => frame.name !== name),
+  );
+  const stopped = [...new Set([...down, ...downElsewhere, ...Object.keys(returns)])].sort();
   // The members of this browser can restart, which loses nothing.
   const areVotesGone = missingQuorum(picture)?.absent.some((id) => memberNames.includes(id)) === false;
   return (
     <Notice title={failed ? `${failed.name} cannot run` : 'No majority'} text={failed?.problem ?? quorum}>
-      {stopped.length > 0 && <button onClick={reopen}>Bring back {list.format(stopped)}</button>}
+      {stopped.length > 0 && <button onClick={() => tabs.bringBack()}>Bring back {list.format(stopped)}</button>}
       {stopped.length === 0 && areVotesGone && handle && <Recover handle={handle} />}
-      <button title="Deletes this cluster and creates a new one" onClick={() => void cluster.startOver()}>
-        Start over
-      </button>
+      <button onClick={askToStartOver}>Start over</button>
     </Notice>
   );
 }

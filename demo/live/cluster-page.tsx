@@ -1,5 +1,5 @@
 /** The page of a visitor's own cluster, whose members run in the frames of her tabs. Phones can join them. */
-import { type ReactElement, useEffect, useState, useSyncExternalStore } from 'react';
+import { type ReactElement, useCallback, useEffect, useState, useSyncExternalStore } from 'react';
 import type { FrameCluster } from '../cluster/frame-cluster.ts';
 import { MemberWindows } from '../cluster/member-windows.tsx';
 import type { ClassMember } from './class-member.ts';
@@ -10,6 +10,7 @@ import { Classroom } from './classroom.ts';
 import { ClusterNotice, OriginNotice } from './cluster-notice.tsx';
 import type { ClusterTabs } from './cluster-tabs.ts';
 import { CommandLine } from './command-line.tsx';
+import { StartOverDialog } from './start-over.tsx';
 import { TabsPanel } from './tabs-panel.tsx';
 
 type Cluster = FrameCluster<ClassMember>;
@@ -30,6 +31,8 @@ export function ClusterPage({ cluster, tabs }: ClusterPageProps): ReactElement {
   const frames = useSyncExternalStore(cluster.subscribe, cluster.getFrames);
   const [classroom, setClassroom] = useState<Classroom | null>(null);
   const [writerName, setWriterName] = useState('A');
+  const [isAsking, setIsAsking] = useState(false);
+  const askToStartOver = useCallback(() => setIsAsking(true), []);
   const group = cluster.saved?.group;
   useEffect(() => {
     if (group === undefined) return undefined;
@@ -48,7 +51,7 @@ export function ClusterPage({ cluster, tabs }: ClusterPageProps): ReactElement {
         above: home && <Score group={home.group} />,
         menu: (
           <ClassMenu
-            {...{ classroom, cluster }}
+            {...{ classroom, cluster, askToStartOver }}
             group={home?.group ?? null}
             canAdd={cluster.canAdd}
             lacksWebRtc={cluster.lacksWebRtc}
@@ -57,14 +60,23 @@ export function ClusterPage({ cluster, tabs }: ClusterPageProps): ReactElement {
         notice: (
           <>
             {tabs.layout && <TabsPanel layout={tabs.layout} picture={picture} />}
-            <ClusterNotice {...{ cluster, tabs, frames, picture, home }} collector={classroom?.collector ?? null} />
+            <ClusterNotice
+              {...{ cluster, tabs, frames, picture, home, askToStartOver }}
+              collector={classroom?.collector ?? null}
+            />
             <OriginNotice cluster={cluster} />
+            <StartOverDialog isOpen={isAsking} close={() => setIsAsking(false)} startOver={() => cluster.startOver()} />
           </>
         ),
         windows: <MemberWindows {...{ cluster, frames, picture }} collector={classroom?.collector ?? null} />,
         own: (
           <section className="panel my-place" aria-label="Client">
-            <CommandLine group={writer?.handle.member.group ?? null}>
+            <CommandLine
+              key={group}
+              group={writer?.handle.member.group ?? null}
+              running={open.map(({ handle }) => handle.member.group)}
+              classroom={classroom}
+            >
               <select
                 aria-label="Member that proposes"
                 value={writer?.name ?? ''}

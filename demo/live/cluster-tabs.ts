@@ -58,6 +58,7 @@ export class ClusterTabs {
   readonly #slot: ClusterSlot;
   readonly #own: number;
   readonly #key: string;
+  readonly #channel: BroadcastChannel;
   /** Null until the members are placed, and in a cluster that 0.6.0 saved, whose stores cannot move. */
   layout: TabLayout | null = null;
 
@@ -70,7 +71,11 @@ export class ClusterTabs {
     const look = (): void => void this.#look();
     // The timers of a hidden tab may fire only once a minute, so the visible tab wakes the others.
     const channel = new BroadcastChannel(this.#key);
-    channel.addEventListener('message', look);
+    this.#channel = channel;
+    channel.addEventListener('message', ({ data }) => {
+      if (data === 'reopen') this.#reopenOwn();
+      look();
+    });
     addEventListener('storage', ({ key }) => key === this.#key && look());
     const wakeAll = (): void => {
       channel.postMessage(null);
@@ -80,8 +85,16 @@ export class ClusterTabs {
     wakeAll();
   }
 
-  /** Restarts the members of closed tabs without the usual delay. */
-  returnNow(): void {
+  #reopenOwn(): void {
+    for (const { name, state } of this.#cluster.getFrames()) {
+      if (state === 'closed' || state === 'failed') this.#cluster.reopen(name);
+    }
+  }
+
+  /** Restarts the stopped members of all tabs, and those of closed tabs without the usual delay. */
+  bringBack(): void {
+    this.#reopenOwn();
+    this.#channel.postMessage('reopen');
     const stored = this.#read();
     if (stored === null) return;
     const returns = Object.fromEntries(Object.keys(stored.returns).map((name) => [name, 0]));

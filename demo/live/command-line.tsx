@@ -1,63 +1,77 @@
-/** The input for commands, with the outcome of the last one. */
-import type { RaftError } from 'flotilla';
+/** The input for commands, and each command's progress. A failure stays until the user dismisses it. */
+import type { NodeId } from 'flotilla';
 import { type ReactElement, type ReactNode, type SyntheticEvent, useRef, useState } from 'react';
+import { letterOf } from '../view/names.ts';
 import type { DemoGroup } from './class-presence.ts';
+import type { Classroom } from './classroom.ts';
+import { type CommandProgress, followCommand, unknownOutcome } from './command-progress.ts';
 import { type Command, examples, parseCommand } from './machine.ts';
 import { sentenceFor } from './sentences.ts';
 
-type Outcome =
-  | { readonly kind: 'pending'; readonly text: string; readonly through: DemoGroup }
-  | { readonly kind: 'committed' | 'failed'; readonly text: string };
+interface ListedCommand extends CommandProgress {
+  readonly number: number;
+  readonly line: string;
+  readonly through: DemoGroup;
+}
 
-const unknown: Outcome = { kind: 'failed', text: 'The outcome is unknown. See whether the log has the command.' };
+/** How many committed commands stay when another is proposed. */
+const keptCommits = 1;
 
-const isUnknown = (error: unknown): boolean => (error as Partial<RaftError>).outcome === 'unknown';
+/** Updates a command, or else adds it at the top. */
+function withCommand(listed: readonly ListedCommand[], command: ListedCommand): readonly ListedCommand[] {
+  const index = listed.findIndex(({ number }) => number === command.number);
+  if (index !== -1) return listed.with(index, command);
+  const dropped = listed.filter(({ kind }) => kind === 'committed').slice(keptCommits);
+  return [command, ...listed.filter((each) => !dropped.includes(each))];
+}
+
+/** A member whose frame was closed never answers. */
+function asShown(command: ListedCommand, running: readonly DemoGroup[]): ListedCommand {
+  if (command.kind !== 'pending' || running.includes(command.through)) return command;
+  return { ...command, kind: 'unknown', text: `Its member stopped in this tab before it answered. ${unknownOutcome}` };
+}
 
 interface CommandLineProps {
   /** Null while there is no member to propose through. */
   readonly group: DemoGroup | null;
+  /** All members that run in this page. */
+  readonly running: readonly DemoGroup[];
+  readonly classroom: Classroom | null;
   /** Further controls, before the input. */
   readonly children?: ReactNode;
 }
 
-export function CommandLine({ group, children }: CommandLineProps): ReactElement {
+export function CommandLine({ group, running, classroom, children }: CommandLineProps): ReactElement {
   const isStopped = group === null;
   const [text, setText] = useState('');
-  const [last, setOutcome] = useState<Outcome | null>(null);
-  // A member whose frame was closed never answers.
-  const outcome = last?.kind === 'pending' && last.through !== group ? unknown : last;
+  const [listed, setListed] = useState<readonly ListedCommand[]>([]);
   const newest = useRef(0);
   const input = useRef<HTMLInputElement>(null);
+  const list = useRef<HTMLOListElement>(null);
+  const nameOf = (id: NodeId): string => letterOf(classroom?.cluster.shownId(id) ?? id);
 
   const propose = async (line: string): Promise<void> => {
-    if (group === null) return;
+    if (group === null || line.trim() === '') return;
     const number = ++newest.current;
-    const show = (shown: Outcome): void => {
-      if (number === newest.current) setOutcome(shown);
+    const show = (progress: CommandProgress): void => {
+      setListed((before) => withCommand(before, { ...progress, number, line, through: group }));
+      // It had no effect, so the user can correct it or propose it again.
+      if (progress.kind === 'failed' && number === newest.current) setText((typed) => typed || line);
     };
     let command: Command;
     try {
       command = parseCommand(line);
     } catch (error) {
-      show({ kind: 'failed', text: sentenceFor(error) });
+      show({ kind: 'failed', text: sentenceFor(error), route: 'Not proposed' });
       return;
     }
     setText('');
-    show({ kind: 'pending', text: `Proposed: ${line}`, through: group });
-    const start = performance.now();
-    const proposed = group.propose(command);
-    try {
-      const result = await proposed.catch((error: unknown) => {
-        if (!isUnknown(error)) throw error;
-        show({ kind: 'pending', text: 'No response yet. The command may still be committed.', through: group });
-        return proposed.settled;
-      });
-      show({ kind: 'committed', text: `Committed in ${Math.round(performance.now() - start)} ms: ${result}` });
-    } catch (error) {
-      show(isUnknown(error) ? unknown : { kind: 'failed', text: `The command failed. ${sentenceFor(error)}` });
-      // It had no effect, so the user can correct it or propose it again.
-      if (!isUnknown(error) && number === newest.current) setText((typed) => typed || line);
-    }
+    await followCommand(group, command, nameOf, show);
+  };
+
+  const dismiss = (number: number): void => {
+    setListed((before) => before.filter((each) => each.number !== number));
+    list.current?.focus();
   };
 
   const submit = (event: SyntheticEvent): void => {
@@ -82,7 +96,12 @@ export function CommandLine({ group, children }: CommandLineProps): ReactElement
           spellCheck={false}
           disabled={isStopped}
         />
-        <button className="primary" disabled={isStopped}>
+        {/* The second half of a double click would repeat a command that has failed. */}
+        <button
+          className="primary"
+          disabled={isStopped}
+          onClick={(event) => event.detail > 1 && event.preventDefault()}
+        >
           Propose
         </button>
       </div>
@@ -103,9 +122,32 @@ export function CommandLine({ group, children }: CommandLineProps): ReactElement
           </button>
         ))}
       </p>
-      <p role="status" className={`outcome ${outcome?.kind ?? 'none'}`}>
-        {outcome?.text ?? ' '}
-      </p>
+      <ol className="commands" ref={list} tabIndex={-1} aria-label="Your proposals" aria-live="polite">
+        {listed.map((each) => (
+          <CommandRow key={each.number} command={asShown(each, running)} dismiss={() => dismiss(each.number)} />
+        ))}
+      </ol>
     </form>
+  );
+}
+
+interface CommandRowProps {
+  readonly command: ListedCommand;
+  readonly dismiss: () => void;
+}
+
+function CommandRow({ command: { kind, line, text, route }, dismiss }: CommandRowProps): ReactElement {
+  return (
+    <li>
+      <div>
+        <code translate="no">{line}</code> <span className={`outcome ${kind}`}>{text}</span>
+        <small>{route}</small>
+      </div>
+      {(kind === 'failed' || kind === 'unknown') && (
+        <button type="button" aria-label={`Dismiss ${line}`} onClick={dismiss}>
+          Dismiss
+        </button>
+      )}
+    </li>
   );
 }

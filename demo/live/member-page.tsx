@@ -34,7 +34,7 @@ export function MemberPage({ member }: { readonly member: ClassMember }): ReactE
           notice: status.noLeader !== null && status.stopped === null && <VisitorNotice picture={picture} />,
           own: (
             <OwnPanel
-              {...{ member, status }}
+              {...{ member, classroom, status }}
               me={picture.members.get(classroom.cluster.shownId(group.memberId))}
               leader={leaderOf(picture)}
             />

@@ -8,19 +8,21 @@ import { keepUserName } from '../shared/user-name.ts';
 import { letterOf } from '../view/names.ts';
 import type { ClassMember } from './class-member.ts';
 import { longestName, tidy } from './class-presence.ts';
+import type { Classroom } from './classroom.ts';
 import { CommandLine } from './command-line.tsx';
 import { troubleOf, warningOf } from './sentences.ts';
 import { demoSession } from './session.ts';
 
 interface OwnPanelProps {
   readonly member: ClassMember;
+  readonly classroom: Classroom;
   readonly status: GroupStatus;
   /** This page's member; undefined before it is drawn. */
   readonly me: MemberPicture | undefined;
   readonly leader: MemberPicture | null;
 }
 
-export function OwnPanel({ member, status, me, leader }: OwnPanelProps): ReactElement {
+export function OwnPanel({ member, classroom, status, me, leader }: OwnPanelProps): ReactElement {
   const { group } = member;
   const trouble = troubleOf(status);
   const warning = warningOf(status);
@@ -58,7 +60,7 @@ export function OwnPanel({ member, status, me, leader }: OwnPanelProps): ReactEl
           Join again
         </button>
       )}
-      <CommandLine group={status.stopped === null ? group : null} />
+      <CommandLine group={status.stopped === null ? group : null} running={[group]} classroom={classroom} />
     </section>
   );
 }
