@@ -83,7 +83,8 @@ async function enter<State, Command, Result>(
   };
   const group = await open();
   // Presence renames the user, also from a phone that she has just added.
-  adoptUserName(group.users.list.find(({ id }) => id === group.me?.id)?.name ?? '');
+  const { me } = group;
+  if (me !== null) adoptUserName(group.users.list.find(({ id }) => id === me.id)?.name ?? '');
   group.presence.set({ name: userName(browserStorage), does: null, to: null });
   return group;
 }
