@@ -8,13 +8,20 @@
 import type { NodeId } from 'flotilla';
 import { type MemberPicture, termIn } from '../../toolkit/trace/picture.ts';
 import type { EntryRecord, FlightRecord, OperationRecord, TraceRecord } from '../../toolkit/trace/records.ts';
+import { letterOf } from './names.ts';
 
-/** A member has submitted the write of its client. */
-export interface Submission {
-  readonly write: OperationRecord;
-  readonly isRetry: boolean;
+/** A member has sent the write of its client. */
+export interface Send {
+  readonly at: number;
   /** The receiver, which is the member itself if it leads. */
   readonly to: NodeId;
+  /** The member has no contact with the leader, and asks the receiver to relay the write. */
+  readonly isToRelay: boolean;
+}
+
+export interface Submission extends Send {
+  readonly write: OperationRecord;
+  readonly isRetry: boolean;
 }
 
 /** A leader has appended a write. */
@@ -25,11 +32,15 @@ export interface Append {
   committedAt: number | null;
 }
 
+/** Names the receiver of a write. A student would take a relay for the leader. */
+export const receiverOf = ({ to, isToRelay }: Send): string =>
+  isToRelay ? `${letterOf(to)} (a relay to the leader)` : letterOf(to);
+
 /** The way of a request, as far as it is recorded. A read has no sends and no appends. */
 export interface Trail {
   /** Its member knew no leader when it arrived. */
   readonly wasHeld: boolean;
-  readonly sends: { readonly at: number; readonly to: NodeId }[];
+  readonly sends: Send[];
   readonly appends: Append[];
   /** When its member first went down after it had arrived. */
   droppedAt: number | null;
@@ -81,7 +92,7 @@ export class ClientRetries {
    * @param members the members before the record
    */
   take(record: TraceRecord, members: ReadonlyMap<NodeId, MemberPicture>): readonly Submission[] {
-    if (record.name === 'Flight') return record.msg.kind === 'Propose' ? this.#sent(record) : [];
+    if (record.name === 'Flight') return record.msg.kind === 'Propose' ? this.#sent(record, members) : [];
     if (record.name === 'Operation') this.#operation(record, members.get(record.node));
     if (record.name === 'InitState' || (record.name === 'Condition' && record.condition === 'gone'))
       this.#wentDown(record.node, record.at);
@@ -123,14 +134,16 @@ export class ClientRetries {
     this.#sessions.set(node, [...(this.#sessions.get(node) ?? []), write]);
   }
 
-  #sent(flight: FlightRecord): readonly Submission[] {
+  #sent(flight: FlightRecord, members: ReadonlyMap<NodeId, MemberPicture>): readonly Submission[] {
     const { proposer, sequence, count, attempt, from, to } = flight.msg;
     // The library's own proposals have no attempt.
     if (attempt === undefined) return [];
     const first = Number(sequence) - 1;
     const writes = this.#sessions.get(proposer as NodeId)?.slice(first, first + Number(count)) ?? [];
     for (const { flights } of writes) flights.set(flight.id, flight);
-    return from === proposer ? writes.flatMap((write) => attempted(write, attemptOf(flight), to, flight.sent)) : [];
+    if (from !== proposer) return [];
+    const isToRelay = members.get(from)?.leader !== to && members.get(to)?.role !== 'leader';
+    return writes.flatMap((write) => attempted(write, attemptOf(flight), { at: flight.sent, to, isToRelay }));
   }
 
   #appended(entry: EntryRecord, leader: MemberPicture, now: number): readonly Submission[] {
@@ -147,7 +160,7 @@ export class ClientRetries {
       .sort((one, other) => other.at - one.at);
     if (arrival === undefined) return [];
     const { write, attempt } = arrival;
-    const submissions = attempted(write, attempt, leader.id, now);
+    const submissions = attempted(write, attempt, { at: now, to: leader.id, isToRelay: false });
     if (write.attempts[0] !== attempt) this.#retriedEntries.add(keyOf(entry));
     const append: Append = { entry, leader: leader.id, at: now, committedAt: null };
     write.trail.appends.push(append);
@@ -163,9 +176,9 @@ function arrivalsOf(write: Write, leader: NodeId, now: number): Arrival[] {
 }
 
 /** Notes an attempt, and returns it as a submission if it is new. */
-function attempted({ operation, trail, attempts }: Write, attempt: string, to: NodeId, at: number): Submission[] {
+function attempted({ operation, trail, attempts }: Write, attempt: string, send: Send): Submission[] {
   if (attempts.includes(attempt)) return [];
   attempts.push(attempt);
-  trail.sends.push({ at, to });
-  return [{ write: operation, to, isRetry: attempts.length > 1 }];
+  trail.sends.push(send);
+  return [{ ...send, write: operation, isRetry: attempts.length > 1 }];
 }

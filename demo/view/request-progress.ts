@@ -1,10 +1,9 @@
 /** Describes each client's request at a moment of a simulated run: where it is, what it waits for, and how it ended. */
-import type { NodeId } from 'flotilla';
 import { type MemberPicture, pathOf, type Picture, termIn } from '../../toolkit/trace/picture.ts';
 import type { Recording } from '../../toolkit/trace/recording.ts';
 import type { OperationRecord } from '../../toolkit/trace/records.ts';
 import { requestAt } from './client-requests.ts';
-import type { Append } from './client-retries.ts';
+import { type Append, receiverOf, type Send } from './client-retries.ts';
 import { letterOf, secondsOf } from './names.ts';
 import { leaderOf, type Timeline } from './timeline.ts';
 
@@ -73,7 +72,7 @@ class RequestAtMoment {
     return !this.#isAnswered || this.#operation.outcome !== 'done' || trail?.wasHeld === true || this.#sends.length > 1;
   }
 
-  get #sends(): readonly { readonly at: number; readonly to: NodeId }[] {
+  get #sends(): readonly Send[] {
     return this.#timeline.trailOf(this.#operation.id)?.sends.filter(({ at }) => at <= this.#time) ?? [];
   }
 
@@ -107,11 +106,11 @@ class RequestAtMoment {
     if (this.#timeline.trailOf(this.#operation.id)?.wasHeld === true)
       sentences.push(`${name} knew no leader, so the write waited in no log until ${secondsOf(first.at)}.`);
     if (first.to !== this.#operation.node)
-      sentences.push(`${name} forwarded it to ${letterOf(first.to)} at ${secondsOf(first.at)}.`);
+      sentences.push(`${name} forwarded it to ${receiverOf(first)} at ${secondsOf(first.at)}.`);
     const abandoned = this.#appends.slice(0, -1).find((append) => append !== this.#committed);
     if (abandoned !== undefined) sentences.push(`As ${entryName(abandoned)}, it did not commit.`);
     if (last !== first) {
-      const how = last.to === this.#operation.node ? 'as the leader' : `with ${letterOf(last.to)}`;
+      const how = last.to === this.#operation.node ? 'as the leader' : `with ${receiverOf(last)}`;
       sentences.push(`${name} retried it ${how} at ${secondsOf(last.at)}.`);
     }
     return sentences;
@@ -140,6 +139,9 @@ class RequestAtMoment {
     const member = members.get(this.#operation.node);
     if (member?.condition === 'frozen') return `It waits for ${name}, which is frozen.`;
     if (this.#committed !== undefined) return `It waits for ${name} to learn that, and to apply it.`;
+    const lastSend = this.#sends.at(-1);
+    if (lastSend?.isToRelay === true)
+      return `It waits for an answer through ${letterOf(lastSend.to)}, and ${name} retries it if none comes.`;
     const known = member?.leader ?? null;
     const leader = known === null ? undefined : members.get(known);
     if (member === undefined || leader === undefined) {

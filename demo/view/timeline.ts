@@ -11,7 +11,7 @@ import {
 } from '../../toolkit/trace/picture.ts';
 import type { Recording } from '../../toolkit/trace/recording.ts';
 import type { Condition, EntryRecord, LinkRecord, LinksRecord, TraceRecord } from '../../toolkit/trace/records.ts';
-import { ClientRetries, type Submission, type Trail } from './client-retries.ts';
+import { ClientRetries, receiverOf, type Submission, type Trail } from './client-retries.ts';
 import { describeChange, type LinkTrouble, troubleOf } from './link-troubles.ts';
 import { letterOf, unreachable, withLetters } from './names.ts';
 import { StepDowns } from './step-downs.ts';
@@ -122,7 +122,9 @@ export class Timeline {
       const { write, to, isRetry } = submission;
       if (isRetry) explain('retry', retryText(submission), write.node);
       else if (to !== write.node)
-        this.#say(at, `${letterOf(write.node)} forwards the write (${write.text}) to ${letterOf(to)}.`, [write.node]);
+        this.#say(at, `${letterOf(write.node)} forwards the write (${write.text}) to ${receiverOf(submission)}.`, [
+          write.node,
+        ]);
     }
     if (record.name === 'Operation' && record.outcome === null && members.get(record.node)?.leader === null)
       this.#say(at, `${letterOf(record.node)} knows no leader, so the request waits (${record.text}).`, [record.node]);
@@ -267,9 +269,10 @@ export class Timeline {
   }
 }
 
-function retryText({ write: { node, text }, to }: Submission): string {
+function retryText(submission: Submission): string {
+  const { node, text } = submission.write;
   const name = letterOf(node);
-  const how = to === node ? `${name} now leads` : `${name} sends it to ${letterOf(to)}`;
+  const how = submission.to === node ? `${name} now leads` : `${name} sends it to ${receiverOf(submission)}`;
   return `The client of ${name} has no result yet, so its write is retried (${text}): ${how}.`;
 }
 

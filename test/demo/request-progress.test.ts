@@ -78,6 +78,33 @@ test('after a partition with the leader in the majority, the advice names anothe
   expect(shownAt(54_000).at(-1)).toContain('“Isolate the leader”');
 });
 
+test('the no-op of a leader that is cut off right after its election does not count as a write', () => {
+  const cluster = new SimulatedCluster({ seed: 7 });
+  for (let time = 10; cluster.leader === null; time += 10) cluster.passTo(time);
+  cluster.act({ kind: 'part', side: [a] });
+  cluster.passTo(cluster.now + 30_000);
+  const recording = recordingOf(cluster);
+  const timeline = new Timeline(recording);
+  const steppedDown = timeline.events.find(({ text }) => text.includes('A steps down')) ?? expect.unreachable();
+  expect(adviceAt(recording, timeline, steppedDown.at)?.text).toContain('A appended no write');
+});
+
+test('a follower that passes a write on is called a relay', () => {
+  const cluster = new SimulatedCluster({ seed: 7 });
+  cluster.passTo(8000);
+  cluster.act({ kind: 'cut', from: a, to: b });
+  cluster.act({ kind: 'cut', from: b, to: a });
+  cluster.passTo(20_000);
+  cluster.act({ kind: 'write', member: b, key: 'x', value: '2' });
+  cluster.passTo(30_000);
+  const recording = recordingOf(cluster);
+  const timeline = new Timeline(recording);
+  const relayed = /to [CDE] \(a relay to the leader\)/;
+  expect(progressAt(recording, timeline, 20_100)[0]?.text).toMatch(/It waits for an answer through [CDE]/);
+  expect(progressAt(recording, timeline, 30_000)[0]?.text).toMatch(relayed);
+  expect(timeline.events.find(({ text }) => text.includes('forwards'))?.text).toMatch(relayed);
+});
+
 test('no pending request is invisible, and each is where the logs have it', () => {
   let waiting = 0;
   for (const recording of runs) {
