@@ -132,6 +132,17 @@ test('tabs at the plain address share a cluster, and each can bring back the oth
   for (const tab of tabs) await expectState(tab, 'x', '2');
 });
 
+test('a tab that is one too many for its own cluster points to the other tabs @long', async ({ openTab }) => {
+  const [first] = await openClass(openTab, 0);
+  const holders = [first, await addTab(first), await addTab(first)];
+  for (const _ of ['D', 'E']) await addTab(first);
+  const surplus = await openTab();
+  await expect(surplus.getByRole('region', { name: 'You' })).toContainText('You are a learner');
+  for (const tab of holders.slice(1)) await tab.getByRole('button', { name: /^Close [ABC]$/ }).click();
+  await expect(notice(surplus)).toContainText('other tabs run the cluster');
+  await expect(notice(surplus).getByRole('button')).toHaveCount(0);
+});
+
 test('the members of closed tabs return to the last tab, and to a later visit @long', async ({ openTab }) => {
   const [first] = await openClass(openTab, 0);
   const second = await addTab(first);

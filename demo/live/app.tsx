@@ -28,7 +28,7 @@ function page(session: Session): ReactElement {
         <section className="card start">
           <h2>{location.hash === '' ? 'The cluster cannot start' : 'You cannot join here'}</h2>
           <p role="alert">{session.error}</p>
-          {startProblem() === null && location.hash !== '' && (
+          {startProblem() === null && location.hash !== '' && demoSession.canLeave() && (
             <button onClick={demoSession.leave}>Start your own cluster</button>
           )}
           {startProblem() !== null && <a href="../lab/">Try a simulated cluster instead</a>}

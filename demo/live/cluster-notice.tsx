@@ -97,7 +97,11 @@ export function OriginNotice({ cluster }: Pick<ClusterNoticeProps, 'cluster'>): 
 export function VisitorNotice({ picture }: Pick<ClusterNoticeProps, 'picture'>): ReactElement {
   return (
     <Notice title="No majority in reach" text={describeQuorum(picture)}>
-      <button onClick={demoSession.leave}>Start your own cluster</button>
+      {demoSession.canLeave() ? (
+        <button onClick={demoSession.leave}>Start your own cluster</button>
+      ) : (
+        <p>This browser’s other tabs run the cluster. Bring its members back there.</p>
+      )}
     </Notice>
   );
 }

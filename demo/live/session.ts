@@ -29,6 +29,7 @@ const breaker = breakableLinks();
 const nameKey = 'flotilla-class-name';
 
 let session: Session = { kind: 'opening' };
+let isOwnCluster = false;
 const listeners = new Set<() => void>();
 
 function set(next: Session): void {
@@ -64,6 +65,7 @@ async function openByAddress(): Promise<Session> {
   if (!canStore()) return { kind: 'failed', error: storageBlocked };
   const { hash } = location;
   const found = hasInvite(hash) ? await findSlotOf('live', hash) : await shareSlot('live');
+  isOwnCluster = found !== null;
   return (found && (await openCluster(found))) ?? join(inviteAt(found?.slot.saved?.invite ?? hash));
 }
 
@@ -104,6 +106,8 @@ export const demoSession = {
       return join(invite);
     });
   },
+  /** False in a tab of this browser's own cluster, even if it is one too many to run a member of its own. */
+  canLeave: (): boolean => !isOwnCluster,
   /** Goes to this browser's own cluster. The member stays stored, and Back returns to its class. */
   leave: (): void => location.assign(location.pathname + location.search),
 };
