@@ -62,7 +62,7 @@ test('a reload keeps the end of a lesson, and the landing page continues the cou
   await expect(lessonOn(page)).toContainText('Log replication 1 of');
 });
 
-test('a link that is copied in a lesson has the run with the broken rule @long', async ({ page, demo }) => {
+test('a reload and a copied link keep the run with a lesson’s broken rule @long', async ({ page, demo }) => {
   await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
   const copyLink = async (): Promise<string> => {
     await button(page, 'Copy a link').click();
@@ -74,8 +74,20 @@ test('a link that is copied in a lesson has the run with the broken rule @long',
   expect(await copyLink()).toContain('#lesson=election');
   await button(page, 'Break a rule: A member votes for every candidate').click();
   await expect(page.getByRole('alert')).toContainText('violated', { timeout: 60_000 });
+  for (const _ of ['once', 'again']) {
+    await page.reload();
+    await expect(lessonOn(page)).toContainText('6 of 6');
+    await expect(page.getByRole('alert')).toContainText('violated');
+  }
+  await page.getByLabel('All details').check();
   const opened = await page.context().newPage();
   await opened.goto(await copyLink());
   await expect(opened.getByText('Broken rule: A member votes for every candidate')).toBeVisible();
   await expect(opened.getByRole('alert')).toContainText('violated');
+
+  await button(page, 'Back').click();
+  await expect(page.getByRole('alert')).toHaveCount(0);
+  await page.reload();
+  await expect(page.locator('[data-role]')).not.toHaveCount(0);
+  await expect(page.getByText('Broken rule:')).toHaveCount(0);
 });

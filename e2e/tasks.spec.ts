@@ -3,7 +3,7 @@ import type { FrameLocator, Page } from 'playwright/test';
 import { expect, test } from './fixtures.ts';
 import { makeTwoLeaders } from './tasks.ts';
 
-test('a solved task is still marked as solved after a reload @long', async ({ browserContext, demo }) => {
+test('a reload keeps the attempt at a task, and marks it as solved @long', async ({ browserContext, demo }) => {
   const page = await browserContext.newPage();
   await page.goto(`${demo}lab/`);
   await page.getByRole('button', { name: 'Tasks' }).click();
@@ -14,6 +14,11 @@ test('a solved task is still marked as solved after a reload @long', async ({ br
   await makeTwoLeaders(page);
   await expect.poll(() => new URL(page.url()).hash).toBe('#task=two-leaders');
 
+  await page.reload();
+  await expect(page.getByRole('region', { name: 'Task' })).toContainText('Done.');
+  await expect(page.locator('[data-role="leader"]')).toHaveCount(2);
+  await page.getByRole('button', { name: 'Start over' }).click();
+  await expect(page.getByText('1 leader now: S1 in term 1')).toBeVisible();
   await page.reload();
   await expect(page.getByText('1 leader now: S1 in term 1')).toBeVisible();
   await page.getByRole('button', { name: 'Tasks' }).click();

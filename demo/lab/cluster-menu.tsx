@@ -153,7 +153,7 @@ function Share({
   const address = async (): Promise<string> => {
     const { frame } = player;
     // A lesson has its own address, unless the visitor has acted, broken a rule or started another cluster.
-    if (isTaught && showsTaughtRun()) return location.hash;
+    if (isTaught && showsTaughtRun() === true) return location.hash;
     return (await addressOf(frame, selection)) ?? linkTo(player.recording, frame.time);
   };
   return <CopyLink player={player} label="Copy a link" address={address} />;

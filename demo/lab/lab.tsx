@@ -79,6 +79,7 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
   const [selection, setSelection] = useState(() => readSelection(location.hash));
   const [lesson, setLesson] = useState<Lesson | null>(null);
   const [firstStep, setFirstStep] = useState(0);
+  const [isResumed, setIsResumed] = useState(false);
   const [lessonNotation, setLessonNotation] = useState(fullNotation);
   const [task, setTask] = useState<Task | null>(null);
   const [offeredBy, setOfferedBy] = useState(() => lessons.find(({ id }) => id === readOfferingLesson(location.hash)));
@@ -112,6 +113,7 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
     if (chosen !== lesson) history.pushState(null, '', `#lesson=${chosen.id}`);
     setSelection(null);
     setFirstStep(step);
+    setIsResumed(false);
     setTask(null);
     setLesson(chosen);
   };
@@ -127,16 +129,18 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
     const origin = after === undefined ? '' : `&after=${after.id}`;
     setOfferedBy(after);
     setSelection(null);
+    setIsResumed(false);
     setLesson(null);
     if (chosen !== task) history.pushState(null, '', `#task=${chosen.id}${origin}`);
     setTask(chosen);
   };
   useEffect(() => {
-    void openFirst(player).then(({ problem: found, lesson: asked, step, task: wanted }) => {
+    void openFirst(player).then(({ problem: found, lesson: asked, step, task: wanted, isResumed: resumes }) => {
       // The visitor may have begun one by now.
       if (wanted !== null) setTask(wanted);
       setProblem(found);
       setFirstStep(step);
+      setIsResumed(resumes);
       if (asked !== null) setLesson(asked);
     });
   }, [player]);
@@ -258,6 +262,7 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
             lesson={lesson}
             player={player}
             firstStep={firstStep}
+            isResumed={isResumed}
             onStep={keepStep}
             onNotation={setLessonNotation}
             onFinish={finish}
@@ -295,6 +300,7 @@ export function Lab({ isEmbedded, isKiosk }: LabProps): ReactElement {
           <TaskPanel
             key={task.id}
             task={task}
+            isResumed={isResumed}
             player={player}
             onTask={beginTask}
             onCourse={offeredBy === undefined ? null : () => continueAfter(offeredBy)}

@@ -24,6 +24,8 @@ export interface Opening {
   /** The step of the lesson to begin with, from 0. */
   readonly step: number;
   readonly task: Task | null;
+  /** The player shows what the student had done in the lesson or task, in place of its own run. */
+  readonly isResumed: boolean;
   /** Why the address could not be followed. */
   readonly problem: string | null;
 }
@@ -47,17 +49,16 @@ export function openFirst(player: Player): Promise<Opening> {
 
 async function open(player: Player): Promise<Opening> {
   const asked = readAddress(location.hash);
-  const opened = { lesson: null, step: 0, task: null, problem: null };
+  const opened = { lesson: null, step: 0, task: null, isResumed: false, problem: null };
   let problem: string | null = null;
   if (asked?.kind === 'lesson') {
     const lesson = lessons.find(({ id }) => id === asked.id);
-    // It opens its cluster itself.
-    if (lesson !== undefined) return { ...opened, lesson, step: asked.step };
+    if (lesson !== undefined) return { ...opened, lesson, step: asked.step, ...(await resume(player)) };
     problem = `There is no lesson ${asked.id}.`;
   }
   if (asked?.kind === 'task') {
     const task = tasks.find(({ id }) => id === asked.id);
-    if (task !== undefined) return { ...opened, task };
+    if (task !== undefined) return { ...opened, task, ...(await resume(player)) };
     problem = `There is no task ${asked.id}.`;
   }
   if (asked?.kind === 'seed') {
@@ -87,12 +88,23 @@ async function open(player: Player): Promise<Opening> {
   try {
     if (await restoreTabRun(player)) return { ...opened, problem };
   } catch (error) {
-    problem ??= `What this tab showed cannot be restored: ${error instanceof Error ? error.message : String(error)}`;
+    problem ??= notRestored(error);
   }
   await player.begin(welcome.setup, welcome.until);
   // With reduced motion, the user starts the playback.
   if (!matchMedia('(prefers-reduced-motion: reduce)').matches) player.play();
   return { ...opened, problem };
+}
+
+const notRestored = (error: unknown): string =>
+  `What this tab showed cannot be restored: ${error instanceof Error ? error.message : String(error)}`;
+
+/** Restores the student's run in a lesson or task. Without one, that opens its cluster itself. */
+function resume(player: Player): Promise<Partial<Opening>> {
+  return restoreTabRun(player, location.hash).then(
+    (isResumed) => ({ isResumed }),
+    (error: unknown) => ({ problem: notRestored(error) }),
+  );
 }
 
 /** Stands still at a moment, or plays from the beginning. */

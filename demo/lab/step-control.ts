@@ -19,8 +19,8 @@ export function controlBy(stepControl: StepControl): () => void {
   };
 }
 
-/** Returns false if another run has replaced that of the open lesson or task, or if neither is open. */
-export const showsTaughtRun = (): boolean => open?.showsOwnRun() ?? false;
+/** Returns false if another run has replaced that of the open lesson or task, and null if neither is open. */
+export const showsTaughtRun = (): boolean | null => open?.showsOwnRun() ?? null;
 
 /** @returns as `StepControl` says; null when neither a lesson nor a task is open */
 export function control(direction: 'next' | 'back'): boolean | null {

@@ -1,6 +1,6 @@
 /**
- * Saves the run or trace that this tab shows, and restores it after a reload. Lessons and tasks are not saved, because
- * their address restores them. Neither is anything in a frame or on a wall display, which always starts afresh.
+ * Saves the run or trace that this tab shows, and restores it after a reload. What a student has done in a lesson or
+ * task is saved apart, so that Back still finds the run from before. A frame or a wall display always starts afresh.
  */
 import { readAction, readSetup } from '../../toolkit/simulation/cluster-actions.ts';
 import type { ClusterRun } from '../../toolkit/simulation/simulated-cluster.ts';
@@ -9,6 +9,7 @@ import type { Recording } from '../../toolkit/trace/recording.ts';
 import { tabStorage } from '../shared/page-storage.ts';
 import { readAddress } from './address.ts';
 import type { Frame, Player } from './player.ts';
+import { showsTaughtRun } from './step-control.ts';
 import { loadTrace, storeTrace, type TraceKey } from './trace-store.ts';
 
 type Source =
@@ -17,9 +18,18 @@ type Source =
   /** The key is null if the files could not be stored. */
   | { readonly kind: 'trace'; readonly key: TraceKey | null };
 
-type SavedRun = Source & Pick<Frame, 'time' | 'speed' | 'isPlaying'>;
+/** `within` is the lesson's step or the task to which the run belongs. */
+type SavedRun = Source & Pick<Frame, 'time' | 'speed' | 'isPlaying'> & { readonly within: string | undefined };
 
-const storageKey = 'flotilla lab run';
+/** Returns the lesson's step or the task that an address names. */
+function taughtAt(hash: string): string | undefined {
+  const address = readAddress(hash);
+  return address !== null && 'step' in address ? `${address.kind} ${address.id} ${address.step}` : undefined;
+}
+
+const storageKeyOf = (within: string | undefined): string =>
+  within === undefined ? 'flotilla lab run' : 'flotilla lab attempt';
+
 const isSaving = parent === window && !document.documentElement.classList.contains('embedded');
 /** A run is computed again when it is restored, so one that was left playing ends this long after its last action. */
 const longestIdleMs = 30 * 60_000;
@@ -65,12 +75,15 @@ export function saveTabRun(player: Player): void {
   // The page reloads at a new fragment. Until then, the address no longer says what the player shows.
   let isLeaving = false;
   const save = (hash = location.hash): void => {
-    const addressed = readAddress(hash)?.kind;
+    const within = taughtAt(hash);
     const source = sourceOf(player);
-    if (isLeaving || addressed === 'lesson' || addressed === 'task' || source === undefined) return;
+    const isRestoredByAddress = within !== undefined && showsTaughtRun();
+    const isOpening = within !== undefined && (isRestoredByAddress === null || player.frame.awaited !== null);
+    if (isLeaving || isOpening || source === undefined) return;
     saved = player.frame;
     const { time, speed, isPlaying } = saved;
-    tabStorage.setItem(storageKey, JSON.stringify({ ...source, time, speed, isPlaying } satisfies SavedRun));
+    const run = isRestoredByAddress ? null : ({ ...source, time, speed, isPlaying, within } satisfies SavedRun);
+    tabStorage.setItem(storageKeyOf(within), JSON.stringify(run));
   };
   addEventListener('hashchange', ({ oldURL }) => {
     save(new URL(oldURL).hash);
@@ -85,14 +98,15 @@ export function saveTabRun(player: Player): void {
 }
 
 /**
- * Shows what this tab has saved.
- * @returns false if it has saved nothing
+ * Shows what this tab has saved in the lesson's step or task of an address, or else outside both.
+ * @returns false if it has saved nothing there
  * @throws Error if that cannot be opened
  */
-export async function restoreTabRun(player: Player): Promise<boolean> {
-  const text = isSaving ? tabStorage.getItem(storageKey) : null;
-  if (text === null) return false;
-  const saved = JSON.parse(text) as SavedRun;
+export async function restoreTabRun(player: Player, hash = ''): Promise<boolean> {
+  if (!isSaving) return false;
+  const within = taughtAt(hash);
+  const saved = JSON.parse(tabStorage.getItem(storageKeyOf(within)) ?? 'null') as SavedRun | null;
+  if (saved === null || saved.within !== within) return false;
   if (saved.kind === 'seed') await player.watchSeed(saved.seed);
   else if (saved.kind === 'trace') await watchStored(player, await loadTrace(saved.key), saved.key);
   else {

@@ -26,6 +26,8 @@ interface LessonPanelProps {
   readonly player: Player;
   /** From 0. */
   readonly firstStep: number;
+  /** The player shows the student's own run, which stays until the lesson moves. Read once, like `firstStep`. */
+  readonly isResumed: boolean;
   /** Receives the `firstStep` that opens the lesson where it is now. */
   readonly onStep: (step: number) => void;
   /** Receives the parts of the drawing that the current step shows. */
@@ -52,7 +54,7 @@ const forward = { introduced: 'Show me', playing: 'Skip to the end', shown: 'Con
 export function LessonPanel(props: LessonPanelProps): ReactElement | null {
   const { lesson, player, firstStep, onStep, onNotation, onEnd, onFinish, next, onPrevious, children } = props;
   const hasAllControls = useContext(ControlsContext).has('rest');
-  const [lessonPlayer] = useState(() => new LessonPlayer(lesson, player, firstStep));
+  const [lessonPlayer] = useState(() => new LessonPlayer(lesson, player, firstStep, props.isResumed));
   const { place, answers } = useSyncExternalStore(lessonPlayer.subscribe, () => lessonPlayer.state);
   useEffect(() => lessonPlayer.start(), [lessonPlayer]);
   useEffect(() => controlBy(lessonPlayer), [lessonPlayer]);

@@ -49,10 +49,15 @@ export class LessonPlayer implements StepControl {
   /** What the player shows; null while it opens that. */
   #scene: Scene | null = null;
   #opening: Promise<void> = Promise.resolve();
+  #isResumed: boolean;
   state: LessonState;
 
-  /** @param firstStep from 0; one that is beyond the last opens the lesson at its end */
-  constructor(lesson: Lesson, player: Stage, firstStep = 0) {
+  /**
+   * @param firstStep from 0; one that is beyond the last opens the lesson at its end
+   * @param isResumed the player shows the student's own run, which stays until the lesson moves
+   */
+  constructor(lesson: Lesson, player: Stage, firstStep = 0, isResumed = false) {
+    this.#isResumed = isResumed;
     this.#lesson = lesson;
     this.#player = player;
     const last = lesson.steps.length - 1;
@@ -67,9 +72,11 @@ export class LessonPlayer implements StepControl {
 
   /** Shows the place where the lesson is, and follows the player. @returns what ends that */
   readonly start = (): (() => void) => {
-    // The first text speaks of members that can be seen.
-    if (this.state.place.step === 0) void this.#player.begin(this.#lesson.setup, startedMs);
-    this.#show();
+    if (!this.#isResumed) {
+      // The first text speaks of members that can be seen.
+      if (this.state.place.step === 0) void this.#player.begin(this.#lesson.setup, startedMs);
+      this.#show();
+    }
     return this.#player.subscribe(() => {
       const { place } = this.state;
       const { isPlaying, time } = this.#player.frame;
@@ -86,7 +93,7 @@ export class LessonPlayer implements StepControl {
 
   readonly back = (): boolean => this.#go(placeBefore(this.state.place));
 
-  readonly showsOwnRun = (): boolean => this.#scene === null || this.#isOpen(this.#scene.run);
+  readonly showsOwnRun = (): boolean => (this.#scene === null ? !this.#isResumed : this.#isOpen(this.#scene.run));
 
   answer(answer: number): void {
     const { place, answers } = this.state;
@@ -101,6 +108,7 @@ export class LessonPlayer implements StepControl {
   #go(place: Place | null): boolean {
     if (place === null) return false;
     this.#scene = null;
+    this.#isResumed = false;
     this.#set({ ...this.state, place });
     this.#show();
     return true;

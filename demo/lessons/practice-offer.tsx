@@ -19,7 +19,11 @@ interface PracticeOfferProps {
 
 export function PracticeOffer({ practice, player, onTask, onBreaking }: PracticeOfferProps): ReactElement | null {
   const { search, progress } = useRuleSearch(player);
-  useEffect(() => () => onBreaking(false), [onBreaking]);
+  useEffect(() => {
+    // After a reload, the run with the broken rule is there already.
+    onBreaking(practice.kind === 'broken-rule' && player.frame.run.setup.broken === practice.mutant);
+    return () => onBreaking(false);
+  }, [onBreaking, player, practice]);
   if (practice.kind === 'task') {
     const task = tasks.find(({ id }) => id === practice.id);
     return task === undefined ? null : <Button onPress={() => onTask(task)}>{`Try it: ${task.title}`}</Button>;

@@ -16,6 +16,8 @@ import './task.css';
 interface TaskPanelProps {
   readonly task: Task;
   readonly player: Player;
+  /** The player shows the student's attempt from before a reload. Read once. */
+  readonly isResumed: boolean;
   readonly onEnd: () => void;
   /** Another task is wanted. */
   readonly onTask: (task: Task) => void;
@@ -59,17 +61,20 @@ async function begin(task: Task, player: Player): Promise<void> {
   else player.play();
 }
 
-export function TaskPanel({ task, player, onEnd, onTask, onCourse, children }: TaskPanelProps): ReactElement {
+export function TaskPanel(props: TaskPanelProps): ReactElement {
+  const { task, player, onEnd, onTask, onCourse, children } = props;
   const hasAllControls = useContext(ControlsContext).has('rest');
   const [hints, setHints] = useState(0);
   const [isDone, setIsDone] = useState(false);
   const panel = useRef<HTMLElement>(null);
-  const [hasStarted, setHasStarted] = useState(false);
+  const [isResumed] = useState(props.isResumed);
+  const [hasStarted, setHasStarted] = useState(isResumed);
   useEffect(() => {
+    if (isResumed) return;
     void begin(task, player).then(() => {
       setHasStarted(true);
     });
-  }, [task, player]);
+  }, [task, player, isResumed]);
 
   const recording = useFrame(player, () => player.recording);
   const isRightCluster = useFrame(player, (frame) => isOnTask(task, frame));
