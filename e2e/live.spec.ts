@@ -69,9 +69,9 @@ async function choose(page: Page, item: string): Promise<void> {
 const tabsPanel = (page: Page) => page.getByRole('region', { name: 'Tabs' });
 
 /** Adds a tab to the page's own cluster, and waits until it runs a member. */
-async function addTab(page: Page): Promise<Page> {
+async function addTab(page: Page, role = /Follower|Leader/): Promise<Page> {
   const [tab] = await Promise.all([page.context().waitForEvent('page'), press(page, 'Add a tab')]);
-  await expect(tab.locator('.window .role')).toHaveText([/Follower|Leader/]);
+  await expect(tab.locator('.window .role')).toHaveText([role]);
   return tab;
 }
 
@@ -134,11 +134,12 @@ test('tabs at the plain address share a cluster, and each can bring back the oth
 
 test('a tab that is one too many for its own cluster points to the other tabs @long', async ({ openTab }) => {
   const [first] = await openClass(openTab, 0);
-  const holders = [first, await addTab(first), await addTab(first)];
-  for (const _ of ['D', 'E']) await addTab(first);
+  const voters = [await addTab(first), await addTab(first)];
+  const learners = [await addTab(first, /Learner/), await addTab(first, /Learner/)];
   const surplus = await openTab();
   await expect(surplus.getByRole('region', { name: 'You' })).toContainText('You are a learner');
-  for (const tab of holders.slice(1)) await tab.getByRole('button', { name: /^Close [ABC]$/ }).click();
+  // A learner that stayed would get a closed member's vote.
+  for (const tab of [...learners, ...voters]) await tab.getByRole('button', { name: /^Close [A-E]$/ }).click();
   await expect(notice(surplus)).toContainText('other tabs run the cluster');
   await expect(notice(surplus).getByRole('button')).toHaveCount(0);
 });
