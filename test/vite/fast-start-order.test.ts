@@ -259,15 +259,15 @@ test.each([...seeds(9, 150), 168, 169, 197, 205, 284, 318, 948, 1129, 3286])(
   },
 );
 
-/**
- * Makes a page the lazy view of another one, which imports it at once. It loses its own lazy imports,
- * with which it would not be cut.
- */
+/** A view with lazy imports of its own is seldom cut. */
+const withoutLazyImports = (files: Files): Files =>
+  Object.fromEntries(Object.entries(files).map(([name, code]) => [name, code.replaceAll(/^lazy\.set.*$/gm, '')]));
+
+/** Makes a page the lazy view of another one, which imports it at once. */
 function asLazyView(files: Files): Files {
   const main = "import 'first'; log('main'); const view = import('./m0.js'); lazy.set('view', () => view);";
   const first = { 'node_modules/first/index.js': `${logging('first')} export {};` };
-  const view = Object.entries(files).map(([name, code]) => [name, code.replaceAll(/^lazy\.set.*$/gm, '')] as const);
-  return { ...Object.fromEntries(view), ...first, 'index.html': page.replace('m0', 'main'), 'main.js': main };
+  return { ...files, ...first, 'index.html': page.replace('m0', 'main'), 'main.js': main };
 }
 
 test('the packages of a view that the page imports at once get files of their own, and run at their turn', async () => {
@@ -282,13 +282,15 @@ test('the packages of a view that the page imports at once get files of their ow
   expect(notes).not.toContain('fastStart()');
 });
 
-test.each(seeds(1, 4))('a random lazy view runs as it does without the plugin: seed %i', async (seed) => {
-  await compare(asLazyView(randomPage(seed)), { cssCodeSplit: seed % 2 === 0 });
-});
+async function compareViews(seed: number): Promise<void> {
+  const files = randomPage(seed);
+  for (const view of [files, withoutLazyImports(files)])
+    await compare(asLazyView(view), { cssCodeSplit: seed % 2 === 0 });
+}
 
-test.each(seeds(5, 60))('more random lazy views: seed %i', { tags: ['full'] }, async (seed) => {
-  await compare(asLazyView(randomPage(seed)), { cssCodeSplit: seed % 2 === 0 });
-});
+test.each([1, 2, 21, 62])('a random lazy view runs as it does without the plugin: seed %i', compareViews);
+
+test.each(seeds(63, 60))('more random lazy views: seed %i', { tags: ['full'] }, compareViews);
 
 test('a build with two pages runs as it does without the plugin', async () => {
   const second = { 'second.html': page.replace('m0', 'second'), 'second.js': logging('second') };

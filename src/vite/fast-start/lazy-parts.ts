@@ -33,6 +33,23 @@ function orderOf(graph: ModuleGraph, root: ModuleInfo, all: readonly ModuleInfo[
   return { ...order, obstacle, firstCallers: firstCallers(order, [{ ...chunk, isEntry: true }]) };
 }
 
+/**
+ * Returns the name of the file for each module of a lazy file that holds what its own lazy imports share with it. A
+ * build with groups would give such modules files of their own, which run first.
+ */
+export function mergedLazyFiles({ lazyChunks }: Trial): ReadonlyMap<string, string> {
+  const imported = new Set(lazyChunks.flatMap(({ imports }) => imports));
+  const merged = lazyChunks.filter(
+    ({ isDynamicEntry, fileName, modules }) =>
+      isDynamicEntry && imported.has(fileName) && !Object.keys(modules).every(isLibrary),
+  );
+  return new Map(
+    merged.flatMap(({ name, modules }, index) =>
+      Object.keys(modules).map((id) => [id, `shared-${String(index + 1)}-${name}`] as const),
+    ),
+  );
+}
+
 export function lazyCuts(graph: ModuleGraph, all: readonly ModuleInfo[], { order: page, lazyChunks }: Trial): Cut[] {
   const importers = page.modules.filter((module) => isOwnModule(module.id) && importsAtOnce(graph, module));
   const ids = new Set(importers.flatMap(({ dynamicallyImportedIds }) => dynamicallyImportedIds).filter(isOwnModule));

@@ -22,6 +22,7 @@ export interface TrialContext extends BuildContext, ModuleGraph {
 
 export interface TrialChunk extends RenderedChunk {
   readonly imports: readonly string[];
+  readonly isDynamicEntry: boolean;
 }
 
 interface Rolldown {
