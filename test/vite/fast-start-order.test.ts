@@ -292,6 +292,11 @@ test.each([1, 2, 21, 62])('a random lazy view runs as it does without the plugin
 
 test.each(seeds(63, 60))('more random lazy views: seed %i', { tags: ['full'] }, compareViews);
 
+test('names an ES module that a lazy file both imports and requires, which may run earlier', async () => {
+  expect(await compare(asLazyView(randomPage(62)))).toMatch(/may run a module of a lazy file earlier: .*p10/);
+  expect(await compare(asLazyView(randomPage(21)))).not.toContain('may run');
+});
+
 test('a build with two pages runs as it does without the plugin', async () => {
   const second = { 'second.html': page.replace('m0', 'second'), 'second.js': logging('second') };
   const rolldownOptions = { input: ['index.html', 'second.html'] };

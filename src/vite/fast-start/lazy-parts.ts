@@ -50,6 +50,17 @@ export function mergedLazyFiles({ lazyChunks }: Trial): ReadonlyMap<string, stri
   );
 }
 
+/** Returns an ES module of those files that is both imported and required. In a group, Rolldown may run it earlier. */
+export function importedAndRequired(
+  merged: ReadonlyMap<string, string>,
+  all: readonly ModuleInfo[],
+  { wrapped }: ExecutionOrder,
+): string | undefined {
+  const importers = all.filter(({ id }) => merged.has(id) && !wrapped.has(id));
+  const imported = new Set(importers.flatMap(({ importedIds }) => importedIds));
+  return all.find(({ id, inputFormat }) => inputFormat !== 'cjs' && wrapped.has(id) && imported.has(id))?.id;
+}
+
 export function lazyCuts(graph: ModuleGraph, all: readonly ModuleInfo[], { order: page, lazyChunks }: Trial): Cut[] {
   const importers = page.modules.filter((module) => isOwnModule(module.id) && importsAtOnce(graph, module));
   const ids = new Set(importers.flatMap(({ dynamicallyImportedIds }) => dynamicallyImportedIds).filter(isOwnModule));
