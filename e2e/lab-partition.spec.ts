@@ -31,7 +31,7 @@ async function write(page: Page, value: string): Promise<void> {
 async function open(page: Page, demo: string, screen: keyof typeof screens): Promise<void> {
   await page.setViewportSize(screens[screen]);
   await page.goto(`${demo}lab/`);
-  await expect(leader(page)).toHaveCount(1);
+  await expect(page.getByRole('region', { name: 'Events' })).toContainText('Entry 1 is committed');
   await press(page, 'Pause');
 }
 

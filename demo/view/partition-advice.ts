@@ -14,6 +14,7 @@ export interface PartitionAdvice {
 }
 
 const remainingSteps = 'Then wait for a new leader, and heal all links.';
+const anotherPartition = `choose “Partition”, then “Isolate the leader”, and write to the leader at once. ${remainingSteps}`;
 
 /** Returns null if there was no partition, or if it can still cause a truncation. */
 export function adviceAt(recording: Recording, timeline: Timeline, time: number): PartitionAdvice | null {
@@ -31,8 +32,8 @@ export function adviceAt(recording: Recording, timeline: Timeline, time: number)
   const isHealed = to !== null && to <= time;
   const leader = leaderOf(before);
   if (leader === null || hasQuorum(before, leader)) {
-    const steps = `choose “Partition”, then “Isolate the leader”, and write to the leader at once. ${remainingSteps}`;
-    return isHealed ? { since, text: `No log was truncated. To see a truncation, ${steps}`, moment: null } : null;
+    const text = `No log was truncated. To see a truncation, ${anotherPartition}`;
+    return isHealed ? { since, text, moment: null } : null;
   }
   const name = letterOf(leader.id);
   const now = picture.members.get(leader.id);
@@ -44,6 +45,11 @@ export function adviceAt(recording: Recording, timeline: Timeline, time: number)
   const reason = hasOwnEntries
     ? `no other leader has replaced the entries of ${name}`
     : `${name} appended no write while it led the minority`;
+  // A leader accepts the cluster's first write only once a majority has responded, so going back would not help.
+  if (leader.commit === 0 && !hasOwnEntries) {
+    const steps = `wait until an entry is committed, ${anotherPartition}`;
+    return { since, text: `No log was truncated: ${reason}. To see a truncation, ${steps}`, moment: null };
+  }
   const steps = `go back, and write to ${name} while it still leads. ${remainingSteps}`;
   return {
     since,

@@ -159,6 +159,8 @@ class RequestAtMoment {
       return `It waits for a majority to confirm that ${leaderName} still leads${then}.${rival}`;
     }
     const append = this.#appends.findLast((one) => this.#holdersOf(one).includes(leader));
+    if (append === undefined && leader.commit === 0)
+      return `It waits for a majority to respond to ${leaderName}, which accepts no first write before that.${rival}`;
     if (append === undefined) return `It waits for the leader ${leaderName} to receive and append it.${rival}`;
     if (append.entry.term !== leader.term)
       return `It waits for ${leaderName} to commit an entry of its own term ${leader.term}.${rival}`;

@@ -78,15 +78,36 @@ test('after a partition with the leader in the majority, the advice names anothe
   expect(shownAt(54_000).at(-1)).toContain('“Isolate the leader”');
 });
 
-test('the no-op of a leader that is cut off right after its election does not count as a write', () => {
+test('a leader that is cut off right after the first election accepts no write, so going back is not advised', () => {
   const cluster = new SimulatedCluster({ seed: 7 });
   for (let time = 10; cluster.leader === null; time += 10) cluster.passTo(time);
   cluster.act({ kind: 'part', side: [a] });
+  cluster.act({ kind: 'write', member: a, key: 'x', value: '2' });
   cluster.passTo(cluster.now + 30_000);
   const recording = recordingOf(cluster);
   const timeline = new Timeline(recording);
   const steppedDown = timeline.events.find(({ text }) => text.includes('A steps down')) ?? expect.unreachable();
-  expect(adviceAt(recording, timeline, steppedDown.at)?.text).toContain('A appended no write');
+  expect(progressAt(recording, timeline, steppedDown.at - 100)[0]?.text).toContain('accepts no first write');
+  const advice = adviceAt(recording, timeline, steppedDown.at);
+  expect(advice?.text).toMatch(/A appended no write.*“Isolate the leader”/);
+  expect(advice?.moment).toBeNull();
+});
+
+test('wherever the advice is to go back, a write there is truncated', () => {
+  const play = (cutAt: number, isWritten: boolean): ReturnType<typeof adviceAt> => {
+    const cluster = new SimulatedCluster({ seed: 7 });
+    cluster.passTo(cutAt);
+    cluster.act({ kind: 'part', side: [a, b] });
+    if (isWritten) cluster.act({ kind: 'write', member: a, key: 'x', value: '2' });
+    cluster.passTo(12_000);
+    cluster.act({ kind: 'heal-all' });
+    cluster.passTo(15_000);
+    const recording = recordingOf(cluster);
+    return adviceAt(recording, new Timeline(recording), 15_000);
+  };
+  const advised = [2000, 2200, 2300, 2400, 2500].filter((at) => play(at, false)?.text.includes('go back'));
+  expect(advised).toContain(2500);
+  for (const at of advised) expect(play(at, true)?.text).toMatch(/truncates its log .*x.=.2/);
 });
 
 test('a follower that passes a write on is called a relay', () => {
