@@ -90,7 +90,7 @@ test.skipIf(!existsSync('/dev/full'))(
     // LevelDB deletes the manifest that it failed to write, so the next attempt succeeds.
     symlinkSync('/dev/full', join(data, 'MANIFEST-000001'));
     const { log } = await ServerProcess.start(data);
-    const events = ['starting', 'waiting', 'listening', 'no-ice-servers'];
+    const events = ['starting', 'waiting', 'listening', 'no-ice-servers', 'metrics'];
     await expect.poll(() => log.map(({ event }) => event)).toEqual(events);
   },
 );
