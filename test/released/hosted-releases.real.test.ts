@@ -102,7 +102,7 @@ const upgraded = ['0', '0:before', '0:adopted', '0>a', ...padded.map(() => 'a:pa
 
 /**
  * Creates a group without fingerprints, adopts its machine, upgrades it, and lets the server compact its log. The pages
- * run the previous release, because today's pages write to no new group on its server (C35).
+ * run the previous release, whose store today's code then continues.
  */
 async function adoptAndUpgrade({ deployedBy, firstBy }: ListProject, owner: Owner, server: string): Promise<string> {
   const created = await (await owner.reload(released)).create(deployedBy(released.defineMachine), signalingOf(server));
@@ -129,7 +129,7 @@ async function expectHosted({ first, rival, merged }: ListProject, invite: strin
   newcomer.close();
 }
 
-/** Today's page upgrades the group once `updateServer` has replaced the released server, which cannot hold a seal. */
+/** Today's page upgrades the group under the released server (C45), and continues after `updateServer`. */
 async function upgradeToMerge(
   { merged }: ListProject,
   owner: Owner,
@@ -138,13 +138,13 @@ async function upgradeToMerge(
 ): Promise<void> {
   const early = await owner.join(merged, invite);
   await expect.poll(() => isLedByServer(early), polling).toBe(true);
-  await expect(early.upgrade(patient)).rejects.toThrow('must be updated first');
+  await early.upgrade(patient);
+  await early.propose('merged', patient);
   await owner.close();
   await updateServer();
   const page = await owner.join(merged, invite);
-  await page.upgrade(patient);
-  await page.propose('merged', patient);
-  expect(page.state).toEqual([...upgraded, 'a>f', 'f:merged']);
+  await page.propose('updated', patient);
+  expect(page.state).toEqual([...upgraded, 'a>f', 'f:merged', 'f:updated']);
 }
 
 describe.each([undefined, 'editor'] as const)('with `may`: %s', (may) => {
@@ -180,7 +180,7 @@ describe.each([undefined, 'editor'] as const)('with `may`: %s', (may) => {
   }, 240_000);
 
   test('C20 the released hosting Worker upgrades, compacts and restarts a group', async () => {
-    const entry = workerEntry('', 'hostingWorker', releasedEntry('edge/index.js'));
+    const entry = workerEntry('', 'hostingWorker', releasedEntry('server/edge/index.js'));
     const workerd = await startWorker(entry);
     const owner = new Owner();
     const invite = await adoptAndUpgrade(project, owner, await workerd.address('/signaling'));

@@ -58,7 +58,7 @@ test('keeps a room, a link and a released page through a deployment, a rollback 
 }, 120_000);
 
 test("the released hosting Worker and today's continue each other's group, under pages of both", async () => {
-  const releasedWorker = workerEntry('', 'hostingWorker', releasedEntry('edge/index.js'));
+  const releasedWorker = workerEntry('', 'hostingWorker', releasedEntry('server/edge/index.js'));
   const workerd = await startWorker(releasedWorker);
   const common = {
     server: await workerd.address('/signaling'),

@@ -23,7 +23,7 @@ export const released: Package & Internals = {
   ...(await importPackage(previous)),
 };
 
-/** Returns the path of one of the release's entry points, such as `edge/index.js`. */
+/** Returns the path of one of the release's entry points, such as `server/edge/index.js`. */
 export const releasedEntry = (path: string): string => join(unpackModules(previous), path);
 
 /** The path of the release's `flotilla` command. */

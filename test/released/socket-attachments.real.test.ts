@@ -16,7 +16,7 @@ import { releasedEntry } from './released-code.ts';
 
 const list = lenient(listBy(defineMachine));
 const released = (folder: string): string => releasedEntry(`${folder}/index.js`);
-const current = (folder: string): string => resolve('src', folder === 'edge' ? 'server/edge' : folder, 'index.ts');
+const current = (folder: string): string => resolve('src', folder, 'index.ts');
 const directions = [
   { change: 'an update', before: released, after: current },
   { change: 'a rollback', before: current, after: released },
@@ -118,7 +118,7 @@ test.each(directions)('signaling sockets keep their names and order after $chang
   await eve.receives({ type: 'founding', founding: { state: 'held', by: ben.name } });
 });
 
-const edgeIn = (build: typeof current): Version => [build('edge'), 'edgeServer({ hibernateAfterMs: 500 })'];
+const edgeIn = (build: typeof current): Version => [build('server/edge'), 'edgeServer({ hibernateAfterMs: 500 })'];
 
 test.each(directions)(
   'a suspended page resumes from its attachment on the same socket after $change',
@@ -144,7 +144,10 @@ test.each(directions)(
   },
 );
 
-const hostingIn = (build: typeof current): Version => [build('edge'), 'hostingWorker({ hibernateAfterMs: 500 })'];
+const hostingIn = (build: typeof current): Version => [
+  build('server/edge'),
+  'hostingWorker({ hibernateAfterMs: 500 })',
+];
 
 test.each(directions)(
   'a page of a hibernating hosting Worker resumes on the same socket after $change',
@@ -165,7 +168,7 @@ test.each(directions)(
 );
 
 test('a hosting Worker closes a socket of a signaling Worker, so that its page reconnects to the others', async () => {
-  const workerd = await start(signalingIn(released), [current('edge'), 'hostingWorker()']);
+  const workerd = await start(signalingIn(released), [current('server/edge'), 'hostingWorker()']);
   const ann = await enter(workerd);
   await workerd.act('deploy');
   ann.send({ type: 'join', topic });
