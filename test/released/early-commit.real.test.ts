@@ -104,11 +104,11 @@ async function writeAndRead(...members: readonly Notes[]): Promise<void> {
   }
 }
 
-/** Opens three voters: a current leader, a current follower and a released one. */
+/** Opens three voters: a current leader, a current follower, and a released one that commits nothing early. */
 async function underCurrentLeader(leaderOptions: Options = {}) {
   const leader = await openAsking(await signalingUrl(), { ...manual, ...leaderOptions });
   const follower = await openAsking(leader.group, manual);
-  const old = await openReleased(leader.group, manual);
+  const old = await openReleased(leader.group, { ...manual, earlyCommit: false });
   await promote(leader.group, follower.group, old);
   return { leader, follower, old };
 }
@@ -173,12 +173,12 @@ describe('the previous release', () => {
     expect(members.some(({ early }) => early.offers > 0)).toBe(true);
   });
 
-  test('as a server, makes no offer to a member without the option, because its backend may read `state`', async () => {
+  test('as a server, makes offers to a member with the default options', async () => {
     const server = await ServerProcess.startWith(releasedCli, freshDirectory());
     const { group, early } = await openAsking(server.signaling, { earlyCommit: undefined });
     await expect.poll(() => group.status().member.role, patiently).toBe('follower');
     await writeAndRead(group, await openReleased(group));
-    expect(early.offers).toBe(0);
+    expect(early.offers).toBeGreaterThan(0);
   });
 
   test("follows today's server, and reads each command that another member has committed early", async () => {
