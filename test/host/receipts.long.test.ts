@@ -275,9 +275,9 @@ describe('C42 a byte machine', () => {
       },
     });
 
-  async function start(factor: number) {
+  async function start(factor: number, options: object = {}) {
     const warnings = collectWarnings();
-    const cluster = await openCluster({ machine: adding(1), members: 3 });
+    const cluster = await openCluster({ machine: adding(1), members: 3, ...options });
     onTestFinished(() => cluster.close());
     const [ann = expect.fail(), ben = ann, cem = ann] = cluster.members;
     for (const page of [ben, cem]) await page.reload({ machine: adding(factor) });
@@ -308,5 +308,22 @@ describe('C42 a byte machine', () => {
     }
     await cluster.advance(10_000);
     expect([views(), warnings]).toEqual([[1200, 1200, 1200], []]);
+  });
+
+  test('C43 compacts its log while it is too busy to compare any receipt', async () => {
+    const { cluster, ann } = await start(1, { ...compacting, earlyCommit: false });
+    const pages = cluster.members;
+    // A commit then takes longer than the leader holds a receipt, so the log always has an unapplied one.
+    for (const [i, page] of pages.entries()) await cluster.slow(page, pages.at(i - 1) ?? ann, 800);
+    const proposals: Promise<unknown>[] = [];
+    for (let i = 0; i < 100; i++) {
+      proposals.push(ann.group.propose(Uint8Array.of(1)));
+      await cluster.advance(300);
+    }
+    for (const { group } of pages) {
+      const { snapshot, appliedIndex } = group.control.replica().member.components.raft;
+      expect(snapshot?.index).toBeGreaterThan(appliedIndex / 2);
+    }
+    await cluster.wait(Promise.all(proposals));
   });
 });

@@ -71,6 +71,8 @@ export class ReceiptCheck {
   #unchecked: { readonly receipt: LoggedReceipt; readonly own: RecentState } | null = null;
   /** Whether a receipt that overrules has been applied since the last comparison. */
   #isOverruled = false;
+  /** The last entry that a receipt has named which this member could not compare. */
+  #uncompared: Index = 0;
   /** The last command whose result this browser has reported. */
   #reported: Index = 0;
   /** The last entry that was applied while the member ran. Only a later receipt can end what has stopped it. */
@@ -183,6 +185,8 @@ export class ReceiptCheck {
     if (isComparable && (!this.isOfByteMachine || own.digest() !== null)) {
       this.#unchecked = { receipt, own };
       this.#isOverruled ||= receipt.sender === 'overruling';
+    } else {
+      this.#uncompared = receipt.index;
     }
     this.states.dropBefore(receipt.index);
   }
@@ -270,7 +274,7 @@ export class ReceiptCheck {
     this.#version = machine.version;
     this.#unchecked = this.matched = this.contradiction = null;
     this.#isOverruled = this.mustOverrule = false;
-    this.#reported = this.#lastShown = this.lastOwn = this.lastWritten = 0;
+    this.#uncompared = this.#reported = this.#lastShown = this.lastOwn = this.lastWritten = 0;
     this.lastChange = noChange;
     this.states.clear();
     for (const { done } of this.#waiting.splice(0)) done(false);
@@ -296,10 +300,12 @@ export class ReceiptCheck {
     if (!this.isAwaited) return;
     const { raft, alarm } = this.#init;
     const isRight = this.contradiction === null;
+    // A busy group always has an unapplied receipt, and a busy byte machine can compare none of them.
+    const expectsReceipt = (index: Index): boolean => index > this.#uncompared && hasUnappliedReceipt(raft);
     const isDecided = ({ index, at }: Change): boolean =>
       !isRight ||
       index <= this.confirmed ||
-      ((this.isAlone || alarm.hasPassed(at + overdueMs)) && !hasUnappliedReceipt(raft));
+      ((this.isAlone || alarm.hasPassed(at + overdueMs)) && !expectsReceipt(index));
     const decided = this.#waiting.filter(isDecided);
     this.#waiting = this.#waiting.filter((waiting) => !decided.includes(waiting));
     for (const { done } of decided) done(isRight);
