@@ -34,15 +34,19 @@ test("only reads a page's group until an owner grants a role, and can still reco
   expect(tableOf(host.replicaOf(page.id)?.member)?.mayRecover(device)).toBe(true);
 });
 
-test("does not become an owner by upgrading a page's group to access control", async () => {
+test("P58 cannot add roles to a page's group, and is no owner once its creator has", async () => {
   const { flotilla } = await mount();
-  const page = await createInPage(flotilla.address('board'));
+  const creator = await visitor();
+  const page = await creator.create(list, signalingOf(flotilla.address('board')));
+  await until(page, ({ member }) => member.role === 'follower' && member.leader !== null);
   await page.propose('a');
   const { invite } = page;
   page.close();
   const group = await flotilla.open({ name: 'board', machine: guardedAt2 });
-  await group.upgrade();
-  await (await (await visitor()).join(guardedAt2, invite)).propose('b');
+  await expect(group.upgrade()).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
+  const upgraded = await creator.join(guardedAt2, invite);
+  await upgraded.upgrade();
+  await upgraded.propose('b');
   await group.barrier();
   expect(group.me?.role).toBe('server');
 });
