@@ -40,8 +40,14 @@ export async function acceptReplay(context: FeatureContext, tabs: PrimaryElectio
     await context.replacements.replayAccepted(replica, copy);
   });
   replicas.checkOpen();
-  if (replica !== replicas.networked || replica.isSecondary)
-    throw new RaftError('STORAGE_IN_USE', 'another tab has taken over the group: call `acceptReplay` again');
+  if (replica !== replicas.networked || replica.isSecondary) {
+    // A store may prove to be a clone meanwhile (I3). If its successor has ended the halt, nothing is left to accept.
+    if (!isRefused()) return;
+    const reason = replicas.isPrimary()
+      ? "this browser's store is being replaced"
+      : 'another tab has taken over the group';
+    throw new RaftError('STORAGE_IN_USE', `${reason}: call \`acceptReplay\` again`);
+  }
   const overrules = receipts.check.isActive && receipts.mayOverrule;
   if (isRefused()) driver.react(() => (overrules ? receipts.accept() : snapshots.copies.abandon()));
   await group.snapshot({ timeoutMs: Infinity });

@@ -38,6 +38,12 @@ test('the simulation does not expect a user in an unavoidable duplicate group to
   expect(counts['duplicates joined']).toBeGreaterThan(0);
 });
 
+test('`acceptReplay` resolves if the store proves to be a clone during the call, and its successor ends the halt', async () => {
+  const { violation, story } = await play(1_527_649);
+  expect(violation).toBeNull();
+  expect(story.join('\n')).toMatch(/copied laptops: laptop 4[^]*replays accepted: laptop 4/);
+});
+
 test('members whose history has diverged from that of the group tell their users, and rejoin', async () => {
   // Few seeds diverge, and this one does only with the timing of WebRTC offers that wait for a response.
   const recorded = await startSimulationWorker({
