@@ -70,7 +70,7 @@ async function inNode(cli: string, file: string): Promise<Cost> {
 }
 
 async function inChromium(site: string, file: string): Promise<Cost> {
-  step('the visualizer to show that no rule is broken', 60_000);
+  step('the visualizer to show that it has found no violation', 60_000);
   const browser = await chromium.launch({ executablePath: ensureChromium() });
   const context = await browser.newContext({ reducedMotion: 'reduce' });
   await watchPages(context);
@@ -78,7 +78,10 @@ async function inChromium(site: string, file: string): Promise<Cost> {
   await page.goto(`${site}lab/`);
   const start = performance.now();
   await page.locator('input[type=file]').setInputFiles(file);
-  await page.getByText('No rule is broken').first().waitFor({ timeout: 0 });
+  await page
+    .getByText(/No rule is broken|prove no violation/)
+    .first()
+    .waitFor({ timeout: 0 });
   const seconds = (performance.now() - start) / 1000;
   const { processInfo } = await (await browser.newBrowserCDPSession()).send('SystemInfo.getProcessInfo');
   const peakOf = (id: number): number => Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${id}/status`, 'utf8'))?.[1]);

@@ -3,6 +3,7 @@
  * browsers, and the sizes take turns, so that background load affects them equally. The baseline is the first size.
  */
 import type { CDPSession, Page } from 'playwright';
+import type { Plugin } from 'vite';
 import { middleOf } from '../../scripts/shared/figures.ts';
 import { flotilla, offline } from '../../src/vite/index.ts';
 import { launch, servePages } from '../browsers.ts';
@@ -13,6 +14,16 @@ import { additionsOf, type BoardGroup, cardOf, type Command, editsOf, planOf } f
 
 /** Defined by `watched-pages.ts`. The last one is the open board. */
 declare const openedGroups: readonly BoardGroup[];
+declare const submit: (group: BoardGroup | undefined, command: Command) => void;
+
+/** Gives the page `submit`. The starter stores only those changes in its outbox, and not the ones of `propose`. */
+const withSubmit: Plugin = {
+  name: 'submit',
+  transform: (code, id) =>
+    id.endsWith('/examples/board/src/group.ts')
+      ? `${code}\nimport { trackSync } from 'flotilla';\nglobalThis.submit = (group, command) => trackSync(group).submit(command);`
+      : null,
+};
 
 /** The time after a frame in which observers and timers do the rest of an action's work. */
 const settleMs = 100;
@@ -45,7 +56,7 @@ const commit = (page: Page, commands: readonly Command[]): Promise<void> =>
 /** Proposes commands, and resolves when they are in the outbox. */
 async function queue(page: Page, commands: readonly Command[]): Promise<void> {
   await page.evaluate((all) => {
-    for (const command of all) void openedGroups.at(-1)?.propose(command, { timeoutMs: Infinity });
+    for (const command of all) submit(openedGroups.at(-1), command);
   }, commands);
   await untilShown(page, 'openedGroups.at(-1).pending.at(-1).isPersisted');
 }
@@ -154,7 +165,7 @@ async function measure(report: Report, boards: readonly OpenBoard[], turns: numb
 export const boardPage: Measure = async (report, options) => {
   const { sizes, rounds } = planOf(options);
   const server = flotilla({ url: '/signaling', iceServers: [], store: { directory: temporaryFolder() } });
-  const url = await servePages('examples/board', [asStarter, ...offline(), server]);
+  const url = await servePages('examples/board', [asStarter, withSubmit, ...offline(), server]);
   const boards: OpenBoard[] = [];
   for (const cards of sizes) boards.push(await createBoard(url, cards));
   await measure(report, boards, rounds, { leave, open });

@@ -1,4 +1,6 @@
 /** The starter's state machine, and the cards and changes that all parts of the benchmark use. */
+// The starter imports `flotilla`, also in a founder's process, which does not start from `run.ts`.
+import '../../scripts/shared/source-paths.ts';
 import * as Y from 'yjs';
 import type { Group } from '../../src/group/group.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';

@@ -51,6 +51,7 @@ const expected: Readonly<Record<string, readonly string[]>> = {
     'application.10.{state,predictions,connection,users,status}.submit.{react,vue/floor,svelte/floor}',
   ],
   startup: ['startup.{plain,signed}/floor'],
+  'application opening': ['opening.5.{call,load}/floor'],
   'first-load hosted': [`first-load.hosted.${visits}/floor`, 'first-load.hosted.{newcomer,deployed}.size/floor'],
   'first-load p2p': [`first-load.p2p.${visits}/floor`, 'first-load.p2p.{newcomer,deployed}.size/floor'],
   'first-load slow-cpu': ['first-load.slow-cpu.newcomer{,.best}/floor'],

@@ -15,7 +15,7 @@ export const maxTextLength = 1000;
 const nothing = (): null => null;
 const empty = (): object => ({});
 export { empty as useDraft, empty as useSync, empty as useVersions };
-export { nothing as Cursors, nothing as findCard, nothing as isComposing };
+export { nothing as Cursors, nothing as findCard, nothing as isComposing, nothing as usePredictions };
 
 const { server = '', room = '' } = Object.fromEntries(new URLSearchParams(location.search));
 const doc = new Y.Doc();
