@@ -1,8 +1,10 @@
 /**
- * A Worker with a small size limit. `/write` replaces a large text, and returns how many entries it has replayed.
+ * A Worker with a small size limit. `/write` replaces a large text, and returns how many entries it has replayed,
+ * without receipts.
  * `/log-bytes` returns the size of the logs in the namespace `board`.
  */
 import { defineMachine } from '../../../src/machine/define/reducer.ts';
+import { receiptAt } from '../../../src/member/receipts/receipt-log.ts';
 import { edgeServer, type EdgeServer } from '../../../src/server/edge/index.ts';
 import type { ObjectNamespace } from '../../../src/server/edge/workers-runtime.ts';
 import { readLogBytes, withExposedStorage } from './exposed-storage.ts';
@@ -23,10 +25,12 @@ const worker: Pick<EdgeServer<Env>, 'fetch'> = {
     if (pathname === '/log-bytes') return readLogBytes(env.GROUPS, 'board');
     if (pathname !== '/write') return flotilla.fetch(request, env);
     const group = await flotilla.backend(env, request).open({ name: 'text', machine });
-    const { lastIndex, startIndex } = group.control.replica().member.components.raft;
+    const { raft } = group.control.replica().member.components;
+    const indexes = Array.from({ length: raft.lastIndex - raft.startIndex }, (_, i) => raft.lastIndex - i);
+    const replayed = indexes.filter((index) => receiptAt(raft, index) === null).length;
     await group.propose('x'.repeat(900_000));
     group.close();
-    return Response.json(lastIndex - startIndex);
+    return Response.json(replayed);
   },
 };
 export default worker;
