@@ -5,6 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { defineMachine, exportStore } from '../../src/index.ts';
 import { openRoom } from '../../src/node/index.ts';
 import type { ServerOptions } from '../../src/server/index.ts';
+import { NodeServer } from '../../src/server/node/node-server.ts';
 import { runToEnd, ServerProcess } from '../cli/server-process.ts';
 import { count, counter, name, type Page, Table } from './backend/feed/feed-fixture.ts';
 import { temporaryFolder } from './hosting/fixture.ts';
@@ -169,11 +170,21 @@ async function mergeFork(options: ServerOptions, before: number, after: number, 
 
   server = await server.restart();
   const browsers = { writer: await browserOf('ann'), newcomer: await browserOf('ben') };
-  (await write(await open(server, browsers.writer), before)).close();
-  if (witness === 'newcomer') (await write(await open(server, browsers.newcomer), 1)).close();
+  // A server compacts with a page's snapshot, which waits for its receipt.
+  async function writeAndLeave(browser: PageOptions, commands: number): Promise<void> {
+    const page = await write(await open(server, browser), commands);
+    const { flotilla } = server;
+    const database = flotilla instanceof NodeServer ? flotilla.namespaces.find(name)?.core.deps.database : undefined;
+    const compactedTo = async () => (await database?.committed(id))?.state.start.index;
+    if (commands > 2 * (options.snapshotThreshold ?? Infinity))
+      await expect.poll(compactedTo, polling).toBeGreaterThanOrEqual(snapshotThreshold);
+    page.close();
+  }
+  await writeAndLeave(browsers.writer, before);
+  if (witness === 'newcomer') await writeAndLeave(browsers.newcomer, 1);
 
   server = await server.restart({ ...options, store: { directory } });
-  (await write(await open(server, await browserOf('cy')), after)).close();
+  await writeAndLeave(await browserOf('cy'), after);
   const page = await open(server, browsers[witness]);
   await expect.poll(() => page.status().server?.problem ?? '', polling).toContain('rolled back');
   await server.flotilla.recover({ id });

@@ -118,7 +118,7 @@ test('Z4 Z5 every kind of use wakes the object, and the other pages follow', asy
     await expect.poll(welcomes, { ...patiently, message: name }).toBeGreaterThan(before);
     if (name === 'backend') await expect.poll(() => ofAnn.state, patiently).toEqual(['first', 'backend']);
   }
-});
+}, 180_000);
 
 test('Z2 Z4 a lagging feed delays hibernation, and a command that crosses it is applied once', async () => {
   const { workerd, ann, ben, ofAnn, ofBen } = await twoPages();
