@@ -9,6 +9,8 @@ import type { SavedLink } from './saved-links.ts';
 import type { Tab } from './tab.ts';
 import type { World } from './world.ts';
 
+const failedMemberChange = /^(Leaving|Removing|Changing) .* was not saved\./;
+
 /** The words with which a notice says that a change is, or may be, another user's. */
 const saysOthers = /become yours|before the personal link was opened|is by another member/;
 
@@ -82,6 +84,7 @@ export class People {
   async review(tab: Tab): Promise<boolean> {
     const { dice, journal, authors } = this.#world;
     const { user } = tab;
+    if (await this.#dismissFailedMemberChange(tab)) return true;
     const isAboutWork = ({ kind }: SyncNotice): boolean => ['refused', 'lost', 'draft'].includes(kind);
     const notice = dice.pick(tab.status.notices.filter((each) => isAboutWork(each) && each.actions.length > 0));
     if (notice === undefined || user === undefined || tab.club === null) return false;
@@ -102,6 +105,15 @@ export class People {
         ticked?.map(({ id }) => id),
       ),
     );
+    return true;
+  }
+
+  /** Such a notice counts as unsaved work. She does not try again, because the checks expect no late removal. */
+  async #dismissFailedMemberChange(tab: Tab): Promise<boolean> {
+    const notice = tab.status.notices.find(({ kind, text }) => kind === 'error' && failedMemberChange.test(text));
+    const action = notice?.actions.find(({ label }) => label === 'Dismiss');
+    if (notice === undefined || action === undefined) return false;
+    await this.#world.within(300, tab.press({ notice, action }));
     return true;
   }
 
