@@ -1,4 +1,4 @@
-/** Two real time zones: a rule with `getDay` gives Bo another state than the group, and his tabs say so. */
+/** Two real time zones: a rule with `getDay` gives Bo another result than Ann, and the author's state wins. */
 import type { BrowserContext, Page } from 'playwright/test';
 import type { Group } from '../src/index.ts';
 import { expect, test } from './fixtures.ts';
@@ -22,7 +22,7 @@ const enter = (page: Page, place: { signaling: string } | { invite: string }): P
         return { state: [...state, time], result: null };
       },
     });
-    const options = { machine, iceServers: [], history: true };
+    const options = { machine, iceServers: [] };
     const group = await ('invite' in given
       ? flotilla.joinGroup({ ...options, ...given })
       : flotilla.createGroup({ ...options, ...given }));
@@ -32,10 +32,7 @@ const enter = (page: Page, place: { signaling: string } | { invite: string }): P
     return group.invite;
   }, place);
 
-const readHistory = (page: Page): Promise<unknown[]> =>
-  page.evaluate(async () => Promise.all((await bookings.history.list()).map((entry) => bookings.history.read(entry))));
-
-test('C32 a booking that only one time zone accepts is not dropped in silence @long', async ({
+test('C42 a booking that only its author’s time zone accepts stays saved for everybody @long', async ({
   browser,
   harness,
   signaling,
@@ -51,29 +48,25 @@ test('C32 a booking that only one time zone accepts is not dropped in silence @l
   const invite = await enter(ann, { signaling: signaling.url });
   await ann.evaluate((time) => bookings.propose(time), tuesday);
   const tabs = [await openTab(losAngeles), await openTab(losAngeles)] as const;
-  const [first, second] = tabs;
   for (const tab of tabs) {
     await enter(tab, { invite });
     await expect(tab.getByText('All changes are saved')).toBeVisible();
   }
-  const warned = first.waitForEvent('console', (message) => message.text().includes('`utc: false`'));
-  await first.evaluate((time) => bookings.propose(time), friday);
-  await warned;
+  // In Berlin it is Saturday then, so Ann's reducer refuses the booking that Bo is told is saved.
+  await tabs[0].evaluate((time) => bookings.propose(time), friday);
 
-  async function expectAfterReload(text: string): Promise<void> {
-    for (const tab of tabs) {
-      await tab.reload();
-      await enter(tab, { invite });
+  const pages = [ann, ...tabs];
+  async function expectBooked(): Promise<void> {
+    for (const page of pages) {
+      await expect.poll(() => page.evaluate(() => bookings.state)).toEqual([tuesday, friday]);
+      await expect(page.getByText('All changes are saved')).toBeVisible();
     }
-    for (const tab of tabs) await expect(tab.getByText(text)).toBeVisible();
   }
-  await expectAfterReload('looked different here');
-  await expect.poll(() => first.evaluate(() => bookings.state)).toEqual([tuesday]);
-  expect(await readHistory(first)).toContainEqual([tuesday, friday]);
-  await expect(ann.getByText('All changes are saved')).toBeVisible();
-
-  await second.getByRole('button', { name: 'Dismiss' }).click();
-  for (const tab of tabs) await expect(tab.getByText('All changes are saved')).toBeVisible();
-  await expectAfterReload('All changes are saved');
+  await expectBooked();
+  for (const page of pages) {
+    await page.reload();
+    await enter(page, { invite });
+  }
+  await expectBooked();
   await Promise.all([berlin.close(), losAngeles.close()]);
 });
