@@ -53,7 +53,7 @@ const commit = (page: Page, commands: readonly Command[]): Promise<void> =>
     await Promise.all(all.map(async (command) => openedGroups.at(-1)?.propose(command, { timeoutMs: Infinity })));
   }, commands);
 
-/** Proposes commands, and resolves when they are in the outbox. */
+/** Submits commands, and resolves when they are in the outbox. */
 async function queue(page: Page, commands: readonly Command[]): Promise<void> {
   await page.evaluate((all) => {
     for (const command of all) submit(openedGroups.at(-1), command);
