@@ -19,7 +19,7 @@ import type { UndoneRestrictions, YieldState } from '../../group/split.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
-import { forkOf, sharedLength } from '../../identity/group-generation.ts';
+import { forkOf, type Generation, sharedLength } from '../../identity/group-generation.ts';
 import type { DecodedInvite } from '../../identity/invite.ts';
 import { type PendingYield, pendingYield, switchedYield } from '../../identity/pending-yield.ts';
 import { hostOf } from '../../ids.ts';
@@ -36,7 +36,10 @@ const stops = {
   decided: ['this tab has yielded to the other side of a split', 'You are joining the other version.'],
   met: ['the side to which this browser yields is online', 'The version that you are joining is online now.'],
   invited: ['this browser yields with a new invite', 'Your invite link is ready to be used.'],
-  refused: ['the side to which this browser yields does not admit it', 'The other version has not let you in.'],
+  refused: [
+    'the side to which this browser yields does not admit it',
+    'The other version has not let you in, so you need a new invite link.',
+  ],
   cancelled: ['this browser no longer yields', 'You stay with your own version.'],
   mutual: ['the other side of the split has yielded to this one', 'The others are joining your version, so it stays.'],
 } as const;
@@ -106,6 +109,13 @@ export class Yielding implements GroupFeature {
     const target = this.#requireTarget(isOnlyIfAsked);
     const step = this.#mustWait(target) ? 'waiting' : 'switched';
     await this.#leave('decided', { ...target, step, invite: null, refusedInvites: [] });
+  }
+
+  /** Yields for a user whose page cannot ask her (M27), unless she would join another side than `side`, or has yielded. */
+  beginByItself(side: Generation): void {
+    const target = this.#choice.target();
+    const isFirst = this.#pending === null || this.#pending.step === 'switched';
+    if (isFirst && target !== null && isSame(target.to, side)) this.#stepByItself(() => this.begin(false));
   }
 
   #requireTarget(isOnlyIfAsked: boolean): Target {

@@ -1,0 +1,39 @@
+/**
+ * Decides when a browser that is still joining leaves its side of a split for one that is online (M27). Its page has no
+ * group yet, so its user cannot yield, and the side that it has begun to join may never return. `GenerationChanges`
+ * asks at each attempt of another side to connect, which is repeated every few seconds.
+ */
+import type { FeatureContext } from '../../host/feature-context.ts';
+import { isLogOnly } from '../../machine/log/log-command.ts';
+
+/** How long its own side may be without a leader. An election, or a connection to that side, takes less. */
+const patienceMs = 10_000;
+
+export class StrandedJoin {
+  readonly #context: FeatureContext;
+  /** When another side first tried to connect while ours had no leader, from `Clock.now`. */
+  #since: number | null = null;
+
+  constructor(context: FeatureContext) {
+    this.#context = context;
+  }
+
+  /** Whether the application still waits for the state of a member that the group has never admitted. */
+  get #isWaiting(): boolean {
+    const { replicas, group, machine } = this.#context;
+    return replicas.visible.isIncomplete && !group.control.isLoaded && !isLogOnly(machine.version);
+  }
+
+  /** Notes that another side is online, and returns whether to join it now. */
+  meetsOtherSide(): boolean {
+    const { replicas, platform } = this.#context;
+    if (!this.#isWaiting || !replicas.isPrimary() || replicas.networked.member.hasQuorum) {
+      this.#since = null;
+      return false;
+    }
+    const now = platform.clock.now();
+    if (now < (this.#since ??= now) + patienceMs) return false;
+    this.#since = null;
+    return true;
+  }
+}

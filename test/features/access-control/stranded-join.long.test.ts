@@ -1,0 +1,90 @@
+/** A browser has begun to join one side of a split, which then disappears. Its page has no group, and so no button. */
+import { describe, expect, test } from 'vitest';
+import type { GroupRecord } from '../../../src/storage/database.ts';
+import type { Club, Device } from './link-recovery-club.ts';
+import { expectLines, gather, lostBy, recoverAlone, recoverAsFormerOwner, refused, saved } from './refused-club.ts';
+
+const recordOf = async ({ database }: Device): Promise<GroupRecord | undefined> =>
+  (await database.groups()).find(({ origin }) => origin === undefined);
+
+/** Opens the group in `device`, and closes `source` as soon as the device has stored a new member of its side. */
+async function beginToJoin(club: Club, device: Device, source: Device, link?: string): Promise<void> {
+  club.delayMs = 50;
+  await device.open(link);
+  const hasBegun = async (): Promise<boolean> => {
+    const record = await recordOf(device);
+    return record?.generation?.length === 1 && record.isIncomplete === true;
+  };
+  await club.until(hasBegun, 'the new member');
+  source.close();
+  await club.leave(device);
+  club.delayMs = 1;
+  expect(await hasBegun()).toBe(true);
+}
+
+describe('M27 a browser that is still joining a rejected side', () => {
+  test('joins the others if it has no data yet', async () => {
+    const { club, ann, ben } = await recoverAsFormerOwner(await gather(), 'editor');
+    const eve = await club.device('Eve');
+    await beginToJoin(club, eve, ben, ann.group.invite);
+    await ann.open();
+    await eve.open();
+    await eve.sees('shared');
+    await eve.say('by Eve');
+    await expectLines(club, 15_000, [ann, saved], [eve, saved]);
+  });
+
+  test.each(['browser', 'process'] as const)('joins the others after its store was replaced (%s)', async (platform) => {
+    const { club, ann, ben, di } = await recoverAsFormerOwner(await gather('browser', platform), 'editor');
+    await beginToJoin(club, di, ben);
+    await ann.open();
+    await di.open();
+    await di.sees('shared');
+    await di.say('by Di');
+    expect(ann.texts).toEqual(['first', 'shared', 'by Di']);
+    if (platform === 'browser') expect(await lostBy(club, di)).toEqual(['apart']);
+  });
+
+  test('stays on its side if that returns within 10 seconds', async () => {
+    const { club, ann, ben, di } = await recoverAsFormerOwner(await gather(), 'editor');
+    await beginToJoin(club, di, ben);
+    await ann.open();
+    await di.open();
+    await club.pass(7000);
+    await ben.open();
+    await expectLines(club, 30_000, [di, refused]);
+    expect(di.texts).toEqual(['first', 'apart']);
+  });
+
+  test('leaves the choice to its user if its page has the group', async () => {
+    const { club, ann, ben, di } = await recoverAsFormerOwner(await gather(), 'editor');
+    club.delayMs = 50;
+    await di.open();
+    await club.until(() => di.group.status().stopped !== null, 'the recovery');
+    await club.until(() => di.group.status().stopped === null, 'the reopening');
+    await club.outcome(di.group.control.whenLoaded(() => undefined));
+    await club.until(async () => (await recordOf(di))?.isIncomplete === true, 'the new member');
+    ben.close();
+    await ann.open();
+    await expectLines(club, 30_000, [di, refused]);
+  });
+});
+
+test.each([0, 1])('M27 a browser that is still joining side %i of two recoveries joins the other', async (place) => {
+  const { club, ann, ben, cy, di } = await gather();
+  await club.outcome(ann.group.users.setRole(cy.user, 'owner'));
+  await club.leave(ben, cy, di, ann);
+  await recoverAlone(club, ben, 'by Ben');
+  await club.leave(ben);
+  await recoverAlone(club, cy, 'by Cy');
+  await club.leave(cy);
+  // One of the two cases begins to join the survivor.
+  const [gone, staying] = place === 0 ? [ben, cy] : [cy, ben];
+  await gone.open();
+  await beginToJoin(club, di, gone);
+  await staying.open();
+  await di.open();
+  await di.sees(staying.texts.at(-1) ?? expect.fail());
+  await di.say('by Di');
+  await expectLines(club, 15_000, [staying, saved]);
+});
