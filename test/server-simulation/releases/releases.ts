@@ -61,7 +61,17 @@ async function writeBesideHalts(team: Team): Promise<void> {
   if (writer === undefined || !needed.every(isPresent) || ![...visits].some(({ isHalted }) => isHalted)) return;
   let hasOutcome = false;
   void writer.write(Infinity).then(() => (hasOutcome = true));
-  await team.expectThat(() => hasOutcome || !isAble(writer), `${writer.name} cannot write beside halted tabs`);
+  const isOver = (): boolean => hasOutcome || !isAble(writer);
+  const problem = `${writer.name} cannot write beside halted tabs`;
+  // Each halted tab may have left a change that this one cannot send. Its user then presses "Send anyway".
+  for (let presses = writer.browser.tabsOpened; presses > 0; presses--) {
+    await team.expectThat(() => isOver() || writer.awaitsOtherVersion, problem);
+    if (isOver()) break;
+    report.tell(`${writer.name} sends anyway`);
+    await writer.call((group) => group.sendAnyway());
+    await scheduler.sleep(1000);
+  }
+  await team.expectThat(isOver, problem);
   if (!writer.isHalted) report.count('write beside a halted tab');
 }
 

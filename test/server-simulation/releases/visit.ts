@@ -109,6 +109,12 @@ export class Visit {
     return this.member?.halted === null && !this.isHalted && !this.isOutsider;
   }
 
+  /** Whether its commands wait for an earlier one of its browser that was made with a version which it lacks. */
+  get awaitsOtherVersion(): boolean {
+    const cause = this.group?.status().cause;
+    return cause?.kind === 'earlier-change' && cause.reason === 'other-version';
+  }
+
   get hasVote(): boolean {
     return this.#isBrowser(isVoter);
   }
