@@ -348,7 +348,8 @@ function englishTexts(noun: string): AllTexts {
     putInForce: (kinds) =>
       `${kinds.map((kind) => stillWorks[kind]).join(' ')} Only this browser knows of your change. To put it in force, have the ${noun} open while another device that can make changes is online.`,
     endedLinkUsed: `Your old personal link has been used, although you had ended it. Somebody has continued a separate version of this ${noun} as you, from a device that did not know yet. If that was not you, tell the other members.`,
-    linkRevived: `A personal link that you had ended works again, because this version of the ${noun} lacks that change. Whoever has it can act as you. Replace your link to end it again.`,
+    linkRevived: (hasLostNewer) =>
+      `A personal link that you had ended works again, because this version of the ${noun} lacks that change. Whoever has it can act as you.${hasLostNewer ? ' Your newer link no longer works.' : ''} Replace your link to end it again.`,
     createLink: 'Create my link',
     replaceLink: (isOwner) => [
       'Replace my link',

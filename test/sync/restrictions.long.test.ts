@@ -115,7 +115,8 @@ test('P57 joining a side that lacks her restrictions says so first, and until th
   await club.cluster.wait(join?.run() ?? expect.fail());
   for (let count = 0; count < 2; count++) await load(club, ann);
   expect(ann.group.users.list.map(({ name }) => name)).toContain('Cy');
-  for (const words of [ann.words, ann.panel]) expect(words).toMatch(/had ended works again.*\[Replace my link\]$/m);
+  for (const words of [ann.words, ann.panel])
+    expect(words).toMatch(/had ended works again.*Your newer link no longer works.*\[Replace my link\]$/m);
 
   await ann.saveLink('Replace my link');
   await load(club, ann);

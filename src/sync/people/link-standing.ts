@@ -34,6 +34,8 @@ export interface Standing {
   readonly stage: Stage;
   /** The link that the stage is about. */
   readonly device?: HostId;
+  /** With `revived`: whether the link that this browser remembers has ended instead. */
+  readonly hasLostNewer?: boolean;
 }
 
 export class LinkStanding {
@@ -97,15 +99,15 @@ export class LinkStanding {
 
   get current(): Standing {
     const { own } = this;
-    const revived = own.find((link) => this.#restrictions.hasLostEndOf(link.device));
-    if (revived !== undefined) return { stage: 'revived', device: revived.device };
     const saved = this.#saved;
     const device = this.#missingShown ?? saved?.device ?? this.#remembered;
+    const isMissing = device !== undefined && !own.some((link) => link.device === device);
+    // This tab may lag behind the one that has created the link.
+    const hasEnded = isMissing && this.#checked === device;
+    const revived = own.find((link) => this.#restrictions.hasLostEndOf(link.device));
+    if (revived !== undefined) return { stage: 'revived', device: revived.device, hasLostNewer: hasEnded };
+    if (isMissing) return { stage: hasEnded ? 'ended' : 'unchecked', device };
     const newest = own.at(-1)?.device;
-    if (device !== undefined && !own.some((link) => link.device === device)) {
-      // This tab may lag behind the one that has created the link.
-      return { stage: this.#checked === device ? 'ended' : 'unchecked', device };
-    }
     if (newest === undefined) return { stage: 'none' };
     // The removal of the older link can wait in an outbox.
     if (own.length > 1) return { stage: this.isCurrent ? 'unfinished' : 'unchecked', device: newest };
