@@ -54,7 +54,7 @@ export class PackageCheck {
           examineCaller();
           return Reflect.apply(original, this, given);
         };
-        replacements.put(ownerOf(start, name), name, watched);
+        replacements.define(ownerOf(start, name), name, watched);
       }
     };
     return withReplacements(install, action);

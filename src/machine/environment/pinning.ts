@@ -143,7 +143,7 @@ function withFallback(replacement: unknown, original: unknown): unknown {
 function pinSealedSources(replacements: Replacements): void {
   const { values, getters } = sealedSources(now);
   for (const [start, name, value] of values)
-    replacements.put(ownerOf(start, name), name, withFallback(value, Reflect.get(start, name)));
+    replacements.define(ownerOf(start, name), name, withFallback(value, Reflect.get(start, name)));
   for (const [start, name, pin] of getters) wrapGetter(ownerOf(start, name), name, pin);
 }
 

@@ -8,6 +8,7 @@ interface Replaced {
   readonly name: string;
   /** Undefined if `owner` had no such property. */
   readonly before: PropertyDescriptor | undefined;
+  readonly isAssigned: boolean;
 }
 
 /** Properties that are replaced together. A later replacement may wrap an earlier one. */
@@ -20,9 +21,22 @@ export class Replacements {
     const owner = object as Fields;
     const before = Reflect.getOwnPropertyDescriptor(owner, name);
     // An assignment is faster than a definition, and a region replaces about 40 properties.
-    if (before?.writable === true) owner[name] = value;
-    else redefine(owner, name, { value, writable: true });
-    this.#replaced.push({ owner, name, before });
+    if (before?.writable === true) {
+      owner[name] = value;
+      this.#replaced.push({ owner, name, before, isAssigned: true });
+    } else {
+      this.define(owner, name, value);
+    }
+  }
+
+  /**
+   * Like `put`, for a web API. In a content script of Firefox, an assignment makes its property read-only for good.
+   * @throws RaftError MACHINE_EXHAUSTED if the object is frozen
+   */
+  define(object: object, name: string, value: unknown): void {
+    const before = Reflect.getOwnPropertyDescriptor(object, name);
+    redefine(object, name, { value, writable: true });
+    this.#replaced.push({ owner: object as Fields, name, before, isAssigned: false });
   }
 
   /** Returns a function that tells whether each property still has its present value. */
@@ -37,9 +51,9 @@ export class Replacements {
 
   restore(): void {
     for (const listener of this.#listeners) listener();
-    for (const { owner, name, before } of this.#replaced.toReversed()) {
+    for (const { owner, name, before, isAssigned } of this.#replaced.toReversed()) {
       if (before === undefined) Reflect.deleteProperty(owner, name);
-      else if (before.writable === true) owner[name] = before.value;
+      else if (isAssigned) owner[name] = before.value;
       else Reflect.defineProperty(owner, name, before);
     }
   }
