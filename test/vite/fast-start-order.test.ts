@@ -288,14 +288,23 @@ async function compareViews(seed: number): Promise<void> {
     await compare(asLazyView(view), { cssCodeSplit: seed % 2 === 0 });
 }
 
-test.each([1, 2, 21, 62])('a random lazy view runs as it does without the plugin: seed %i', compareViews);
+test.each([1, 2, 21, 62, 392, 581, 1179])(
+  'a random lazy view runs as it does without the plugin: seed %i',
+  compareViews,
+);
 
 test.each(seeds(63, 60))('more random lazy views: seed %i', { tags: ['full'] }, compareViews);
 
-test('names an ES module that a lazy file both imports and requires, which may run earlier', async () => {
-  expect(await compare(asLazyView(randomPage(62)))).toMatch(/may run a module of a lazy file earlier: .*p10/);
-  expect(await compare(asLazyView(randomPage(21)))).not.toContain('may run');
-});
+const requiresEsModule = (seed: number): boolean =>
+  Object.values(randomPage(seed)).some((code) => /^require\('.*\.js'\)/m.test(code));
+
+test.each(seeds(400, 1000).filter(requiresEsModule))(
+  'a random lazy view that requires an ES module: seed %i',
+  { tags: ['full'] },
+  async (seed) => {
+    await compare(asLazyView(randomPage(seed)), { cssCodeSplit: seed % 2 === 0 });
+  },
+);
 
 test('a build with two pages runs as it does without the plugin', async () => {
   const second = { 'second.html': page.replace('m0', 'second'), 'second.js': logging('second') };

@@ -34,31 +34,16 @@ function orderOf(graph: ModuleGraph, root: ModuleInfo, all: readonly ModuleInfo[
 }
 
 /**
- * Returns the name of the file for each module of a lazy file that holds what its own lazy imports share with it. A
- * build with groups would give such modules files of their own, which run first.
+ * Returns the lazy files that hold what their own lazy imports share with them, by the names of their groups. A build
+ * with other groups would give such modules files of their own, which run first.
  */
-export function mergedLazyFiles({ lazyChunks }: Trial): ReadonlyMap<string, string> {
+export function mergedLazyFiles({ lazyChunks }: Trial): ReadonlyMap<string, TrialChunk> {
   const imported = new Set(lazyChunks.flatMap(({ imports }) => imports));
   const merged = lazyChunks.filter(
     ({ isDynamicEntry, fileName, modules }) =>
       isDynamicEntry && imported.has(fileName) && !Object.keys(modules).every(isLibrary),
   );
-  return new Map(
-    merged.flatMap(({ name, modules }, index) =>
-      Object.keys(modules).map((id) => [id, `shared-${String(index + 1)}-${name}`] as const),
-    ),
-  );
-}
-
-/** Returns an ES module of those files that is both imported and required. In a group, Rolldown may run it earlier. */
-export function importedAndRequired(
-  merged: ReadonlyMap<string, string>,
-  all: readonly ModuleInfo[],
-  { wrapped }: ExecutionOrder,
-): string | undefined {
-  const importers = all.filter(({ id }) => merged.has(id) && !wrapped.has(id));
-  const imported = new Set(importers.flatMap(({ importedIds }) => importedIds));
-  return all.find(({ id, inputFormat }) => inputFormat !== 'cjs' && wrapped.has(id) && imported.has(id))?.id;
+  return new Map(merged.map((chunk, index) => [`shared-${String(index + 1)}-${chunk.name}`, chunk]));
 }
 
 export function lazyCuts(graph: ModuleGraph, all: readonly ModuleInfo[], { order: page, lazyChunks }: Trial): Cut[] {
