@@ -94,6 +94,7 @@ const placeholders: Readonly<Record<string, string>> = {
     import { useForm } from 'react-hook-form';
     const initial = { note: '' };
     const edit = () => undefined;`,
+  MyLists: "import { machine } from './guests.tsx';",
   Page: "import { GuestForm, GuestList, machine } from './guests.tsx';",
 };
 
@@ -143,6 +144,7 @@ const modules: Readonly<Record<string, string>> = {
     import { LinkDevice } from './LinkDevice.tsx';
     import { LoadingBar } from './LoadingBar.tsx';
     import { MemberCount } from './MemberCount.tsx';
+    import { MyLists } from './MyLists.tsx';
     import { withRoles } from './options.js';
     import { Page } from './Page.tsx';
     import { ShareWithRoles } from './ShareWithRoles.tsx';
@@ -177,6 +179,7 @@ const modules: Readonly<Record<string, string>> = {
         <Route path="/" element={<NewBoard />} />
         <Route path="/counter" element={<App />} />
         <Route path="/guests" element={<Page />} />
+        <Route path="/lists" element={<MyLists />} />
         <Route path="/roles" element={<Roles />} />
         <Route path="/boards/:id" element={<Board />}><Route index element={<Snippets />} /></Route>
       </Routes></main></BrowserRouter>);`,
@@ -238,6 +241,13 @@ test("the guides' React snippets work with React Compiler @long", async ({ clust
     await button(second, 'Discard').click();
     await expect(status(second)).toHaveText('All changes are saved');
     await expect(region(late, 'Unsaved')).toBeEmpty();
+
+    await second.goto(`${site.url}lists`);
+    const lists = second.getByRole('link', { name: 'Untitled' });
+    await expect(lists).toHaveCount(1);
+    await late.goto(site.url);
+    await button(late, 'New board').click();
+    await expect(lists).toHaveCount(2);
 
     await second.goto(`${site.url}guests`);
     await expect(status(second)).toHaveText('All changes are saved');
