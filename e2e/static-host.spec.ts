@@ -30,7 +30,7 @@ const linkOn = (page: Page): Promise<string> => page.getByLabel('Link', { exact:
 async function expectNoCode(page: Page, reason: string): Promise<void> {
   const alert = page.getByRole('alert').filter({ hasText: 'Other devices cannot join' });
   await expect(alert).toContainText(reason);
-  await expect(alert.getByRole('link')).toHaveAttribute('href', /teaching\.html#add-a-signaling-server$/);
+  await expect(alert.getByRole('link')).toHaveAttribute('href', /teaching\/visualizer\.html#add-a-signaling-server$/);
   await expect(qrCode(page)).toHaveCount(0);
 }
 
