@@ -17,6 +17,8 @@ export async function playPersonalLinks(club: Club): Promise<void> {
   if (firstBuild !== currentBuild) {
     // The group stays unsealed until its owner's page is updated, so only now can a server return to before the seal.
     if (server !== null && dice.chance(0.5)) {
+      // Two pages that are the only voters, and close at the same moment, need each other (W4).
+      await club.settle();
       await mergeAcrossSeal(club);
       await club.check();
     }
