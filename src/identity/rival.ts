@@ -35,3 +35,9 @@ export function rivalFields({ host, isFixed, generation }: Rival): unknown[] {
 export function readRival(fields: FieldReader): Rival {
   return { host: fields.text(isHostId), isFixed: fields.boolean(), generation: readGeneration(fields) };
 }
+
+/** A host that rejects our generation, with its own. */
+export interface Rejection extends Pick<Rival, 'host' | 'generation'> {
+  /** False for a denial that we have no table to judge. Anyone who has a link to the group could have sent it. */
+  readonly isCheckable: boolean;
+}

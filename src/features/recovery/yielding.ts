@@ -111,7 +111,7 @@ export class Yielding implements GroupFeature {
     await this.#leave('decided', { ...target, step, invite: null, refusedInvites: [] });
   }
 
-  /** Yields for a user whose page cannot ask her (M27), unless she would join another side than `side`, or has yielded. */
+  /** Yields to `side` for a user whose page cannot ask her (M27), unless an earlier yield still waits on our side. */
   beginByItself(side: Generation): void {
     const target = this.#choice.target();
     const isFirst = this.#pending === null || this.#pending.step === 'switched';
