@@ -72,8 +72,6 @@ class Story {
 interface Row {
   readonly who: string;
   readonly setup: { readonly members: number; readonly tabs?: number; readonly server?: boolean };
-  /** What the story does to rules without fingerprints. In some, the check of a sealed replay notices the edit. */
-  readonly withoutFingerprints: 'loses commands' | 'loses nothing' | 'leaves a page halted';
   readonly play: (story: Story, first: Page) => Promise<void>;
 }
 
@@ -81,7 +79,6 @@ export const rows: readonly Row[] = [
   {
     who: 'a leader, which an old tab meets',
     setup: { members: 2 },
-    withoutFingerprints: 'loses nothing',
     async play(story, first) {
       await story.write(first, 15, 12);
       await story.close(story.page(1));
@@ -92,7 +89,6 @@ export const rows: readonly Row[] = [
   {
     who: 'a secondary tab that takes over',
     setup: { members: 1, tabs: 2 },
-    withoutFingerprints: 'loses nothing',
     async play(story, first) {
       await story.write(first, 15, 12);
       const second = await story.newcomer(story.application.tight);
@@ -103,7 +99,6 @@ export const rows: readonly Row[] = [
   {
     who: 'a secondary tab that writes',
     setup: { members: 1, tabs: 2 },
-    withoutFingerprints: 'loses commands',
     async play(story, first) {
       await story.write(first, 15, 12);
       await story.write(await story.newcomer(story.application.loose), 25, 3);
@@ -112,7 +107,6 @@ export const rows: readonly Row[] = [
   {
     who: 'a newcomer that writes once to a server',
     setup: { members: 1, server: true },
-    withoutFingerprints: 'loses commands',
     async play(story, first) {
       await story.write(first, 15, 12);
       await story.close(first);
@@ -123,7 +117,6 @@ export const rows: readonly Row[] = [
   {
     who: 'a newcomer that writes until the server compacts',
     setup: { members: 1, server: true },
-    withoutFingerprints: 'loses commands',
     async play(story, first) {
       await story.write(first, 15, 12);
       await story.close(first);
@@ -141,7 +134,6 @@ export const rows: readonly Row[] = [
   {
     who: 'a page of a hosted group whose snapshot hides the edit',
     setup: { members: 2, server: true },
-    withoutFingerprints: 'leaves a page halted',
     async play(story, first) {
       await story.write(first, 15, 70);
       await story.close(story.page(1));
@@ -154,7 +146,6 @@ export const rows: readonly Row[] = [
   {
     who: 'one page, with a looser rule',
     setup: { members: 1 },
-    withoutFingerprints: 'loses commands',
     async play(story, first) {
       await story.write(first, 15, 12);
       await story.load(first, story.application.loose);

@@ -1,6 +1,6 @@
 /**
  * A reducer is edited under the same version, deployed, and rolled back. With fingerprints, no acknowledged command is
- * lost, whoever runs the edit. The full tier also runs each story without them, to show what they add.
+ * lost, whoever runs the edit. The full tier also runs each story without them, where receipts notice the edit.
  */
 import { describe, expect, test } from 'vitest';
 import { openCluster } from '../../../toolkit/testing/index.ts';
@@ -33,9 +33,7 @@ describe.each(someOf(rows))('an edit in $who', (row) => {
     expect(await lostIn(row, lists(true))).toEqual([]);
   });
 
-  test.runIf(process.env.CASES === 'all')(`${row.withoutFingerprints} without fingerprints`, async () => {
-    const lost = lostIn(row, lists(false));
-    if (row.withoutFingerprints === 'leaves a page halted') await expect(lost).rejects.toThrow('halted with DIVERGED');
-    else expect((await lost).length > 0).toBe(row.withoutFingerprints === 'loses commands');
+  test.runIf(process.env.CASES === 'all')('C42 loses no command without fingerprints either', async () => {
+    expect(await lostIn(row, lists(false))).toEqual([]);
   });
 });
