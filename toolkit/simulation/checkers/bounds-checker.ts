@@ -9,6 +9,7 @@ import { type AppendEntries, entryBytes, type Index, type NodeId } from '../../.
 import { defaultSessionLimits, type SessionLimits } from '../../../src/machine/apply/sessions.ts';
 import type { ProposalLimits } from '../../../src/member/member-options.ts';
 import { overdueMs } from '../../../src/member/receipts/receipt-check.ts';
+import { hasUnappliedReceipt, receiptAt } from '../../../src/member/receipts/receipt-log.ts';
 import { loggedReceiptIn } from '../../../src/member/receipts/receipt-log.ts';
 import type { SnapshotOptions } from '../../../src/member/snapshots/snapshot-options.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
@@ -147,10 +148,11 @@ export class BoundsChecker {
     }
     this.#checkSessions(run);
     if (raft.snapshot !== run.snapshot) this.#checkCompacted(run);
-    if (home.isKeepingSnapshot) run.snapshotWrittenAt = home.clock.now();
-    // A staged snapshot may wait for its receipt, but only until that is overdue (C43).
-    if (home.isAwaitingReceipt && home.clock.now() - run.snapshotWrittenAt <= overdueMs)
-      run.snapshotHeldAt = raft.ticks;
+    if (home.isKeepingSnapshot) {
+      run.snapshotWrittenAt = home.clock.now();
+      run.snapshotWrittenThrough = raft.appliedIndex;
+    }
+    if (home.isAwaitingReceipt && mayAwaitReceipt(run)) run.snapshotHeldAt = raft.ticks;
     if (raft.appliedIndex !== run.counted) this.#checkSnapshotDue(run);
     if (home.bytesBeingRead > this.#limits.raft.snapshotWindowBytes) this.#checkReading(run);
   }
@@ -268,4 +270,16 @@ function firstBeingSent({ raft }: MemberRun): Index {
     if (pendingSnapshot !== null) first = Math.min(first, pendingSnapshot);
   }
   return first;
+}
+
+/**
+ * Returns whether a staged snapshot may still wait (C43): until its receipt is overdue, and then while the log has an
+ * unapplied receipt and no applied one names its state or a later one.
+ */
+function mayAwaitReceipt({ raft, home, snapshotWrittenAt, snapshotWrittenThrough }: MemberRun): boolean {
+  if (home.clock.now() - snapshotWrittenAt <= overdueMs) return true;
+  for (let position = snapshotWrittenThrough + 1; position <= raft.appliedIndex; position++) {
+    if ((receiptAt(raft, position)?.index ?? 0) >= snapshotWrittenThrough) return false;
+  }
+  return hasUnappliedReceipt(raft);
 }

@@ -71,6 +71,8 @@ export class MemberRun {
   snapshotHeldAt: number = Number.NEGATIVE_INFINITY;
   /** When a snapshot was last being written, on the member's clock. */
   snapshotWrittenAt: number = Number.NEGATIVE_INFINITY;
+  /** The last applied entry at that time. */
+  snapshotWrittenThrough = 0;
   /** The last applied index that `sinceSnapshot` includes. */
   counted: Index;
 
