@@ -69,15 +69,14 @@ const failingTest = `
 
   test.use({ javaScriptEnabled: false });
 
-  test('a reducer that reads its address', async ({ cluster }) => {
+  test('a reducer that counts its runs', async ({ cluster }) => {
     const group = await cluster({ machine: poker, url: '/' });
     const [a, b] = group.members;
     await group.kill(a);
     await Promise.all(group.members.map((member) => member.reopen()));
     await a.propose({ op: 'take-over', from: null });
-    await a.propose({ op: 'start', story: 'Search', seconds: 600 });
     await b.page.evaluate(() => console.log('a message from b'));
-    await expect(group).toAgree({ timeout: 20_000 });
+    await a.propose({ op: 'start', story: 'Search', seconds: 600 });
   });`;
 
 test.describe.configure({ timeout: 900_000 });
@@ -143,8 +142,7 @@ test("the guide's tests pass in Chromium, and are skipped with the reason in oth
 });
 
 test("a failed test's report has its cause, and a screenshot and a trace of each member @alone", async () => {
-  // Each member has its own host name.
-  edit('app/poker.ts', 'endsAt: time +', 'endsAt: location.hostname.charCodeAt(0) + time +');
+  edit('app/poker.ts', 'endsAt: time +', 'endsAt: (globalThis.runs = (globalThis.runs ?? 0) + 1) + time +');
   const [failed] = await runTests([failingTest]);
   const { error, stderr = [], attachments = [] } = failed?.results[0] ?? {};
   expect(error?.message).toContain('round.endsAt');
