@@ -69,7 +69,7 @@ async function writeBesideHalts(team: Team): Promise<void> {
     if (isOver()) break;
     report.tell(`${writer.name} sends anyway`);
     await writer.call((group) => group.sendAnyway());
-    await scheduler.sleep(1000);
+    await scheduler.until(() => !writer.awaitsOtherVersion, 1000);
   }
   await team.expectThat(isOver, problem);
   if (!writer.isHalted) report.count('write beside a halted tab');
