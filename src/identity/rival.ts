@@ -38,6 +38,6 @@ export function readRival(fields: FieldReader): Rival {
 
 /** A host that rejects our generation, with its own. */
 export interface Rejection extends Pick<Rival, 'host' | 'generation'> {
-  /** False for a denial that we have no table to judge. Anyone who has a link to the group could have sent it. */
+  /** False for a denial that arrives before our table of users. Anyone with a link to the group could have sent it. */
   readonly isCheckable: boolean;
 }

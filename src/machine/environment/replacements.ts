@@ -30,7 +30,7 @@ export class Replacements {
   }
 
   /**
-   * Like `put`, for a web API. In a content script of Firefox, an assignment makes its property read-only for good.
+   * Like `put`, for a web API. In a content script of Firefox, an assignment leaves its property read-only.
    * @throws RaftError MACHINE_EXHAUSTED if the object is frozen
    */
   define(object: object, name: string, value: unknown): void {

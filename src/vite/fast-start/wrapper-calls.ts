@@ -90,7 +90,7 @@ function unordered({ name }: RenderedChunk): Error {
 }
 
 /**
- * Changes the number of no line, so the source map stays valid.
+ * Keeps all line numbers, so the source map stays valid.
  * @param tried the modules of the same file in the trial build
  * @throws Error if the builds differ by more than moved calls
  */
