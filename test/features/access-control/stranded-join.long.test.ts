@@ -2,7 +2,16 @@
 import { describe, expect, test } from 'vitest';
 import type { GroupRecord } from '../../../src/storage/database.ts';
 import type { Club, Device } from './link-recovery-club.ts';
-import { expectLines, gather, lostBy, recoverAlone, recoverAsFormerOwner, refused, saved } from './refused-club.ts';
+import {
+  expectLines,
+  gather,
+  lostBy,
+  recoverAlone,
+  recoverAsFormerOwner,
+  refused,
+  type RefusedScene,
+  saved,
+} from './refused-club.ts';
 
 const recordOf = async ({ database }: Device): Promise<GroupRecord | undefined> =>
   (await database.groups()).find(({ origin }) => origin === undefined);
@@ -45,6 +54,17 @@ describe('M27 a browser that is still joining a rejected side', () => {
     if (platform === 'browser') expect(await lostBy(club, di)).toEqual(['apart']);
   });
 
+  test('joins the others if it has two tabs', async () => {
+    const { club, ann, ben, di } = await recoverAsFormerOwner(await gather(), 'editor');
+    await beginToJoin(club, di, ben);
+    await di.open();
+    const second = await di.openTab(2);
+    await ann.open();
+    await di.sees('shared');
+    expect(second.status().stopped?.code).toBe('RECOVERED');
+    expect(await lostBy(club, di)).toEqual(['apart']);
+  });
+
   test('stays on its side if that returns within 10 seconds', async () => {
     const { club, ann, ben, di } = await recoverAsFormerOwner(await gather(), 'editor');
     await beginToJoin(club, di, ben);
@@ -67,6 +87,48 @@ describe('M27 a browser that is still joining a rejected side', () => {
     ben.close();
     await ann.open();
     await expectLines(club, 30_000, [di, refused]);
+  });
+});
+
+describe('M27 a browser that is still joining a rejected side, and that the others have removed,', () => {
+  /** Ann answers Di's browser with a single denial, and not on a link. */
+  async function strandRemoved(): Promise<RefusedScene> {
+    const scene = await gather();
+    const { user } = scene.di;
+    const { club, ann, ben, di } = await recoverAsFormerOwner(scene, 'editor');
+    await beginToJoin(club, di, ben);
+    await ann.open();
+    await club.outcome(ann.group.users.remove(user));
+    await di.open();
+    return scene;
+  }
+
+  test('is told that it needs an invite, and joins with one', async () => {
+    const { club, ann, di } = await strandRemoved();
+    const messages = new Set<string | undefined>();
+    const needsInvite = (): boolean => {
+      messages.add(di.group.status().stopped?.userMessage);
+      return di.group.yieldState === 'needs-invite' && di.group.status().stopped === null;
+    };
+    await club.until(needsInvite, 'the refusal', 20);
+    expect([...messages].join()).toContain('you need a new invite link');
+    const { group } = di;
+    await club.pass(30_000);
+    expect(group.status().stopped).toBeNull();
+    expect(di.texts).not.toContain('shared');
+
+    await club.leave(di);
+    await di.open(await club.outcome(ann.group.invites.create({ role: 'editor' })));
+    await di.sees('shared');
+    await di.say('by Di');
+    expect(ann.texts).toEqual(['first', 'shared', 'by Di']);
+  });
+
+  test('stays on its side if the sender of the denial leaves within 10 seconds', async () => {
+    const { club, ann, di } = await strandRemoved();
+    await club.leave(ann);
+    await club.pass(30_000);
+    expect(di.group.yieldState).toBe('possible');
   });
 });
 
