@@ -1,5 +1,6 @@
 /** P57: a page says that a restriction is not in force, for as long as only its browser knows of it. */
 import { assert, beforeEach, describe, expect, test } from 'vitest';
+import { personalLinks } from '../../src/group/personal-links.ts';
 import { fullTier } from '../cases.ts';
 import { collectWarnings } from '../warnings.ts';
 import { LinkClub, type Tab } from './link-club.ts';
@@ -122,6 +123,28 @@ test('P57 joining a side that lacks her restrictions says so first, and until th
   await load(club, ann);
   expect(ann.words).not.toContain('works again');
   expect(ann.panel).toContain('is ready');
+});
+
+test('P57 a user who has ended her link without a new one is told only that it works again', fullTier, async () => {
+  const club = await LinkClub.open({ sync: { reopen: () => undefined } });
+  const [ann, ben, thief] = [club.tab(0), club.tab(1), club.tab(2)];
+  const oldLink = await ann.saveLink();
+  await closeInTurn(club, thief, ben);
+  const [link] = personalLinks(ann.group).list;
+  await club.cluster.wait(ann.group.users.removeDevice(link?.device ?? expect.fail()));
+  await closeInTurn(club, ann);
+  await load(club, ben);
+  await thief.returnBy(oldLink);
+  await club.settle();
+  await load(club, ben);
+  await load(club, ann);
+  await club.cluster.advance(30_000);
+
+  const join = ann.lineActions.find(({ label }) => label === 'Join their version');
+  await club.cluster.wait(join?.run() ?? expect.fail());
+  for (let count = 0; count < 2; count++) await load(club, ann);
+  expect(ann.panel).toContain('had ended works again');
+  expect(ann.panel).not.toContain('newer link');
 });
 
 type Restrict = (ann: Tab, cy: { user: string }) => Promise<unknown>;
