@@ -84,16 +84,17 @@ export class SideChoice {
   }
 
   /**
-   * Forgets a survivor whose personal link our side has ended since they met, as if they had met afterwards (P49). If
-   * we joined it, we would refuse the owner who has recovered it (P50), and nobody else may be able to end that.
+   * Forgets a survivor that was recovered by a user or link whom our side has restricted since they met, as if they had
+   * met afterwards (P14). If we joined it, we would refuse its owner, and nobody else may be able to admit us.
    * @throws RaftError NOT_RECOVERABLE
    */
   async checkStillAccepted(to: Generation): Promise<void> {
-    if (!this.keepsRestrictions(this.#sideIn(to)) || (await this.#watch?.recovery.hasEndedLinkOf(to)) !== true) return;
+    if (!this.keepsRestrictions(this.#sideIn(to)) || !(await this.#watch?.recovery.hasRestrictedSignerOf(to))) return;
     this.#sides.splits.forget(to);
-    const message = 'the other side was recovered by a personal link that this side has ended, so it does not survive';
+    const message =
+      'this side has restricted the user or personal link that recovered the other, which does not survive';
     const userMessage =
-      'The other version was continued with a personal link that has ended here, so you cannot join it.';
+      'The other version is no longer the shared one, because whoever continued it has lost that right here.';
     throw new RaftError('NOT_RECOVERABLE', message, { userMessage });
   }
 

@@ -173,7 +173,7 @@ describe('P49 a member with newer data', () => {
   });
 });
 
-describe('P49 a side that is asked to join a recovery by personal link', () => {
+describe('P14 a side that is asked to join a recovery by personal link', () => {
   /** Ben, an owner, and Ann's phone have each recovered and have met. Random ids decide who survives. */
   async function splitThatBenLoses(): Promise<Scene> {
     for (;;) {

@@ -432,9 +432,13 @@ test('M25 a secondary tab takes over the store before it yields', async () => {
 
 describe('with access control', () => {
   /** Yields under a policy that trusts the other side, which is offline. */
-  async function yieldUnder({ group, parts, world }: Page, hasEndedLink = false): Promise<{ retained: number }> {
+  async function yieldUnder({ group, parts, world }: Page, hasRestricted = false): Promise<{ retained: number }> {
     const retainLost = vi.fn(() => () => Promise.resolve());
-    const recovery = { retainLost, distrusts: () => false, hasEndedLinkOf: () => Promise.resolve(hasEndedLink) };
+    const recovery = {
+      retainLost,
+      distrusts: () => false,
+      hasRestrictedSignerOf: () => Promise.resolve(hasRestricted),
+    };
     const watch = { recovery, otherSides: { browsers: [] } } as unknown as SideWatch;
     await world.tabs.outcome(new Yielding(contextOf(group), parts, watch, null).begin(false));
     return { retained: retainLost.mock.calls.length };
