@@ -61,7 +61,7 @@ export interface AdmissionGateInit {
   /** Returns the decision of a recovering server, which can know newer permissions than its table (P26). */
   readonly askFeatures?: (device: HostId, hasStore: boolean) => boolean | undefined;
   readonly linkRecoveries?: Pick<LinkRecoveries, 'shown' | 'check' | 'vouchesFor'>;
-  readonly otherSides?: Pick<OtherSides, 'arrived' | 'check' | 'judge' | 'refused'>;
+  readonly otherSides?: Pick<OtherSides, 'arrived' | 'check' | 'judge' | 'mostRecoveries' | 'refused'>;
   /** Returns whether this side of a split is asked to yield. */
   readonly mustYield?: () => boolean;
   /** See `RecoveryPolicy.withholdsInvite`. */

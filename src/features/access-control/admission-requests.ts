@@ -14,12 +14,14 @@ import type { AdmissionGateInit } from './admission-gate-init.ts';
 import { readToken } from './admission-token.ts';
 import { joinDelayMs } from './join-decisions.ts';
 import { proveInvite } from './keys/invite-proof.ts';
-import { countRecoveries, writeToken, tokenStatement } from './token-fields.ts';
+import { countRecoveries, type TokenFields, writeToken, tokenStatement } from './token-fields.ts';
 
 /** How many denials are answered with our invite. Several may be in flight before the first answer arrives. */
 const maxRetries = 4;
 /** Each peer may still deny several requests that this browser had sent before it began to rejoin. */
 const maxStaleDenials = 64;
+/** How many denials a newcomer doubts because another generation is online. */
+const maxDoubts = 2;
 
 export class AdmissionRequests {
   readonly #init: AdmissionGateInit;
@@ -27,6 +29,7 @@ export class AdmissionRequests {
   /** The number of denials that were answered with our invite. */
   #retries = 0;
   #staleDenials = 0;
+  #doubts = 0;
   /** Whether we present an invite that only a later generation can know. */
   #offersNewInvite = false;
 
@@ -93,7 +96,12 @@ export class AdmissionRequests {
       ? detail === uninvited.detail || detail === removed.detail
       : detail === uninvited.detail && this.#wasNeverAdmitted() && (await this.#init.invite()) !== null;
     if (mayBeStale && this.#staleDenials++ < maxStaleDenials) return true;
-    const { total = 0, unsigned = 0 } = (pass === undefined ? null : readToken(pass))?.recoveries ?? {};
+    const sender = pass === undefined ? null : readToken(pass);
+    if (reason === uninvited.reason && sender !== null && this.#mayBeSuperseded(sender) && this.#doubts++ < maxDoubts) {
+      await this.#init.changes.pause(joinDelayMs);
+      return true;
+    }
+    const { total = 0, unsigned = 0 } = sender?.recoveries ?? {};
     const ours = this.#init.generation().length;
     const isRemoved = reason === removed.reason && this.#init.hasAccount !== true;
     if ((reason !== uninvited.reason && !isRemoved) || total < ours) return false;
@@ -107,6 +115,15 @@ export class AdmissionRequests {
     if (canFollow && (await this.#hasNewInvite())) this.#offersNewInvite = true;
     const hasInvite = this.#offersNewInvite || (!isRemoved && (await this.#hasRoleOfInvite()));
     return hasInvite && this.#retries++ < maxRetries;
+  }
+
+  /**
+   * Returns whether this browser has no data, and has met a generation with more recoveries than that of a denial. Its
+   * sender may just have come online with stale data, and denies nobody once it has met that generation too.
+   */
+  #mayBeSuperseded({ recoveries }: Pick<TokenFields, 'recoveries'>): boolean {
+    const { member, generation, otherSides } = this.#init;
+    return member().isEmpty && Math.max(generation().length, otherSides?.mostRecoveries ?? 0) > recoveries.total;
   }
 
   /** Returns whether the user has opened an invite that our side of the group does not know. */

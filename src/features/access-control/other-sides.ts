@@ -96,6 +96,11 @@ export class OtherSides {
     });
   }
 
+  /** The number of recoveries in the longest generation that is online. */
+  get mostRecoveries(): number {
+    return Math.max(0, ...[...this.#tabs.values()].map(({ generation }) => generation?.length ?? 0));
+  }
+
   /** The browsers of the tabs that are online, and stay apart. */
   get browsers(): readonly HostId[] {
     return [...this.#differences.keys()].flatMap((id) => this.#tabs.get(id)?.browser ?? []);
