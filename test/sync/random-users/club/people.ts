@@ -122,6 +122,8 @@ export class People {
     const { links, journal } = this.#world;
     const fresh = tab.button(buttons.saveLink);
     const button = fresh ?? tab.button(/^I still have it/);
+    // During a switch, only the panel shows it.
+    if (fresh) links.copyFrom(tab, fresh.notice);
     const shown = links.find(fresh?.notice.quote);
     const meant = shown ? [shown] : links.of(tab.user).filter(({ isDoubted }) => !isDoubted);
     if (button === undefined || meant.length === 0) return;

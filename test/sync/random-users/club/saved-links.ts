@@ -1,5 +1,6 @@
 /** The personal links that users have been shown, and what they have said and read about them. */
 import type { HostId, PersonId } from '../../../../src/ids.ts';
+import type { SyncNotice } from '../../../../src/sync/types.ts';
 import type { Journal } from '../journal.ts';
 import type { Browser } from './browser.ts';
 import { buttons } from './buttons.ts';
@@ -71,12 +72,20 @@ export class SavedLinks {
     });
   }
 
-  observe(tab: PageView, { sync, links }: OpenClub): void {
+  /** Copies a new link that a notice shows. */
+  copyFrom({ user, club }: PageView, { quote, actions }: SyncNotice): void {
+    const isNew = quote !== undefined && !this.find(quote) && actions.some(({ label }) => buttons.saveLink.test(label));
+    if (isNew && user !== undefined)
+      this.add(user, new URL(quote).hash, club?.links.list.findLast((entry) => entry.user === user)?.device);
+  }
+
+  observe(tab: PageView, { sync }: OpenClub): void {
     const { user } = tab;
     if (user === undefined) return;
     // A browser keeps the answers of one user.
     this.confirm(tab.browser, this.confirmedIn(tab));
-    for (const { quote, text, actions } of sync.getSnapshot().notices) {
+    for (const notice of sync.getSnapshot().notices) {
+      const { text } = notice;
       if (saysEnded.test(text)) {
         this.#journal.count('notice of an ended link');
         for (const link of this.confirmedIn(tab)) link.isKnownEnded ||= !isListed(tab, link);
@@ -84,9 +93,7 @@ export class SavedLinks {
       if (saysEnded.test(text) || text.includes(saysInterrupted)) {
         for (const link of this.of(user)) link.isDoubted ||= !isListed(tab, link);
       }
-      if (quote === undefined || this.find(quote) || !actions.some(({ label }) => buttons.saveLink.test(label)))
-        continue;
-      this.add(user, new URL(quote).hash, links.list.findLast((entry) => entry.user === user)?.device);
+      this.copyFrom(tab, notice);
     }
   }
 }
