@@ -11,8 +11,8 @@
  * voter, because only voters meet another side. `docs/guides/guarantees.md` has both as known exceptions.
  *
  * The users then take the ways out that their pages offer: they agree on a side that has an owner, the others give
- * theirs up, and that owner sends an invite to each page that asks for one. If an owner is among them, each page must
- * end up saved with the same state, or learn that it is out.
+ * theirs up, and that owner sends an invite to each page that asks for one. If an owner whom the others do not ignore
+ * is among them, each page must end up saved with the same state, or learn that it is out.
  */
 import { textsOf } from '../list.ts';
 import type { Browser } from './browser.ts';
@@ -127,6 +127,12 @@ export class Reunion {
     return shown !== null && !lists(tab, other) && this.#world.authors.removedDevices.has(shown.device);
   }
 
+  /** Whether all pages of other sides have removed a page's device, and so do not report its side. */
+  #isIgnored(tab: Tab): boolean {
+    const others = this.#members.filter((other) => !agree(tab, other));
+    return others.length > 0 && others.every((other) => this.#hasRemoved(other, tab) && !reportsSplit(other));
+  }
+
   #disagreement(): { readonly kind: FaultKind; readonly tabs: readonly Tab[] } | null {
     const open = this.#members.filter(({ user }) => user !== undefined);
     const claiming = open.filter((tab) => tab.isJudged && saysSaved(tab) && !reportsSplit(tab));
@@ -167,7 +173,9 @@ export class Reunion {
     // A page without current data may not know that its owner was removed. She cannot help anybody.
     const isRemoved = ({ browser: { shown } }: Tab): boolean =>
       shown !== null && world.authors.removedDevices.has(shown.device);
-    const owners = this.#members.filter((tab) => tab.isOwner && (works(tab) || !isRemoved(tab)));
+    const owners = this.#members.filter(
+      (tab) => tab.isOwner && (works(tab) || !isRemoved(tab)) && !this.#isIgnored(tab),
+    );
     if (owners.length === 0) {
       journal.count('no working side with an owner');
       return;
@@ -238,10 +246,10 @@ export class Reunion {
 
   /**
    * A report of another side can outlast it, and a restriction can wait for a device that is gone. Nobody dismisses
-   * either while the members differ, nor the restriction while another member could learn of it.
+   * either while the members differ, nor the restriction while another writer could learn of it.
    */
   async #dismiss(): Promise<boolean> {
-    const isAlone = this.#members.length === 1;
+    const isAlone = this.#members.filter(({ club }) => club?.group.me?.role !== 'reader').length === 1;
     const isOutdated = (tab: Tab): boolean => {
       const notice = tab.button(/^Dismiss/)?.notice;
       return notice?.kind === 'status' || (isAlone && notice?.id === 'not-in-force');
