@@ -20,6 +20,7 @@ export const markers = {
   lostNothing: '(empty copy)',
   lostUnreadable: '(unreadable copy)',
   replayDiffers: '(replaced state)',
+  unknownAuthor: '(unknown author)',
 } as const;
 
 /** The options that all pages of a run have. */
@@ -188,7 +189,9 @@ export class Tab {
     for (const notice of notices) {
       this.#sees(notice.quote, 'a kept change');
       // The results of `lostChanges` have no author.
-      for (const { label } of settings.comparesStates ? [] : (notice.choices ?? [])) {
+      for (const { label, doubt } of settings.comparesStates ? [] : (notice.choices ?? [])) {
+        // A copy's snapshot no longer has the earlier user of a browser in which somebody else has signed in.
+        if (doubt?.includes(markers.unknownAuthor)) continue;
         const senders = [...(ledger.find(label)?.senders ?? [])];
         if (!senders.some((user) => wordsOf(notice).includes(user))) this.#sees(label, 'an offer without its author');
       }
