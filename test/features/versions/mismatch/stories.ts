@@ -146,7 +146,7 @@ export const stories: Stories = {
     await site.stays(ann, () => ann.reloads === 0);
 
     await ben.close();
-    await site.until(ann, () => ann.words === 'All changes are saved', 5000);
+    await site.until(ann, () => /^All changes are saved( \| Save a personal link[^|]*)?$/.test(ann.words), 5000);
     const checks = ann.updateChecks;
     await site.stays(ann, () => ann.updateChecks === checks);
   },
