@@ -42,6 +42,8 @@ export interface CircleScript {
   /** Replaces choices of the seed. */
   readonly plan?: Partial<CirclePlan>;
   readonly play: (circle: Circle) => Promise<void>;
+  /** What at least one seed must count. */
+  readonly needs?: string | undefined;
 }
 
 export const backupEveryMs = 8000;

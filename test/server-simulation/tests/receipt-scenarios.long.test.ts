@@ -9,9 +9,12 @@ const worker = await startSimulationWorker();
 afterAll(() => worker.close());
 
 // Odd seeds have roles.
-test.each(Object.keys(circleScenarios))('%s', async (scenario) => {
+test.each(Object.entries(circleScenarios))('%s', async (scenario, { needs }) => {
+  const counted: string[] = [];
   for (const seed of seedsFrom(firstReceiptSeed, cases(4))) {
-    const { violation, story } = await worker.run(seed, scenario);
+    const { violation, story, counts } = await worker.run(seed, scenario);
     expect(violation, story.join('\n')).toBeNull();
+    counted.push(...Object.keys(counts));
   }
+  expect(counted).toEqual(expect.arrayContaining(needs === undefined ? [] : [needs]));
 });
