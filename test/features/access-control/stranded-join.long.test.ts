@@ -132,6 +132,22 @@ describe('M27 a browser that is still joining a rejected side, and that the othe
   });
 });
 
+test('M27 the visit of a personal link joins the others when its rejected side has left', async () => {
+  const scene = await gather();
+  const { link } = await scene.di.createLink();
+  const { club, ann, ben, di } = await recoverAsFormerOwner(scene, 'editor');
+  await di.open();
+  await di.sees('apart');
+  await club.leave(ben);
+  const phone = await club.device('Di');
+  const opening = phone.start(link);
+  await club.until(() => phone.enrolQuestions.length > 0, 'the question', 20);
+  await club.leave(di);
+  await ann.open();
+  await club.outcome(opening, 20);
+  await phone.sees('shared');
+});
+
 test.each([0, 1])('M27 a browser that is still joining side %i of two recoveries joins the other', async (place) => {
   const { club, ann, ben, cy, di } = await gather();
   await club.outcome(ann.group.users.setRole(cy.user, 'owner'));

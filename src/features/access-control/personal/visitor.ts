@@ -165,7 +165,18 @@ export class Visitor {
       if (!(error instanceof RaftError) || error.code !== 'NOT_RECOVERABLE') throw error;
     }
     await replica.changes.until(canRead, quorumWaitMs);
+    this.#leaveDesertedSide();
     return 'again';
+  }
+
+  /**
+   * Starts the visit again if nobody is left on its side of a split (M27). It has stored nothing.
+   * @throws RaftError RECOVERED
+   */
+  #leaveDesertedSide(): void {
+    const isAlone = [...this.#replica.links].length === 0;
+    if (isAlone && this.#init.generations.yielding.state !== null)
+      throw new RaftError('RECOVERED', 'the members of this side of a split have left');
   }
 
   /** Returns the operations that add the browser, and the key of their device link. */
