@@ -63,13 +63,15 @@ async function writeBesideHalts(team: Team): Promise<void> {
   void writer.write(Infinity).then(() => (hasOutcome = true));
   const isOver = (): boolean => hasOutcome || !isAble(writer);
   const problem = `${writer.name} cannot write beside halted tabs`;
-  // Each halted tab may have left a change that this one cannot send. Its user then presses "Send anyway".
+  // Each halted tab may hold, or have left, a change that this one cannot send. Its user then presses "Send anyway".
+  const isHeldUp = (): boolean =>
+    writer.earlierChange === 'other-version' || (writer.earlierChange === 'other-tab' && hasHaltedTab(writer));
   for (let presses = writer.browser.tabsOpened; presses > 0; presses--) {
-    await team.expectThat(() => isOver() || writer.awaitsOtherVersion, problem);
+    await team.expectThat(() => isOver() || isHeldUp(), problem);
     if (isOver()) break;
     report.tell(`${writer.name} sends anyway`);
     await writer.call((group) => group.sendAnyway());
-    await scheduler.until(() => !writer.awaitsOtherVersion, 1000);
+    await scheduler.until(() => !isHeldUp(), 1000);
   }
   await team.expectThat(isOver, problem);
   if (!writer.isHalted) report.count('write beside a halted tab');

@@ -109,10 +109,10 @@ export class Visit {
     return this.member?.halted === null && !this.isHalted && !this.isOutsider;
   }
 
-  /** Whether its commands wait for an earlier one of its browser that was made with a version which it lacks. */
-  get awaitsOtherVersion(): boolean {
+  /** Why its commands wait for an earlier one of its browser; null if they do not. */
+  get earlierChange(): 'other-tab' | 'other-version' | null {
     const cause = this.group?.status().cause;
-    return cause?.kind === 'earlier-change' && cause.reason === 'other-version';
+    return cause?.kind === 'earlier-change' ? cause.reason : null;
   }
 
   get hasVote(): boolean {
