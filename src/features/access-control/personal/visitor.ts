@@ -175,7 +175,7 @@ export class Visitor {
    */
   #leaveDesertedSide(): void {
     const isAlone = [...this.#replica.links].length === 0;
-    if (isAlone && this.#init.generations.yielding.state !== null)
+    if (isAlone && this.#init.context.group.yieldState !== null)
       throw new RaftError('RECOVERED', 'the members of this side of a split have left');
   }
 
