@@ -18,6 +18,7 @@ export class StrandedJoin {
   #since: number | null = null;
   /** Cancels the timer for each host's denial. */
   readonly #repeats = new Map<HostId, () => void>();
+  #cancelOpening: (() => void) | null = null;
 
   constructor(context: FeatureContext) {
     this.#context = context;
@@ -49,7 +50,23 @@ export class StrandedJoin {
     if (this.#isWaiting && !replicas.isStopped()) this.#repeats.set(host, platform.clock.after(repeatMs, deny));
   }
 
+  /**
+   * Gives the page its group if the only way on is a side that this browser does not join by itself. Its user can then
+   * decide. The state is an earlier one of her own side, which lists her.
+   */
+  review(): void {
+    const { group, replicas, platform } = this.#context;
+    const hasChoice = (): boolean => group.yieldState === 'possible' && group.me !== null;
+    if (this.#isWaiting && !replicas.networked.member.hasQuorum && hasChoice()) {
+      this.#cancelOpening ??= platform.clock.after(2 * patienceMs, () => group.control.endLoading());
+    } else {
+      this.#cancelOpening?.();
+      this.#cancelOpening = null;
+    }
+  }
+
   close(): void {
+    this.#cancelOpening?.();
     for (const cancel of this.#repeats.values()) cancel();
   }
 }

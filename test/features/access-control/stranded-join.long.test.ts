@@ -132,6 +132,27 @@ describe('M27 a browser that is still joining a rejected side, and that the othe
   });
 });
 
+test('M27 a browser that rejects the only side that is left opens, so that its user can decide', async () => {
+  const { club, ann, ben, cy, di } = await gather();
+  await club.outcome(ann.group.users.setRole(cy.user, 'owner'));
+  await club.leave(ben, cy, di, ann);
+  const { user } = cy;
+  await recoverAlone(club, cy, 'by Cy');
+  await club.leave(cy);
+  await recoverAlone(club, ben, 'by Ben');
+  await club.outcome(ben.group.users.setRole(user, 'editor'));
+  await beginToJoin(club, di, ben);
+  await cy.open();
+  await di.open();
+  await club.outcome(
+    di.group.control.whenLoaded(() => undefined),
+    20,
+  );
+  expect([di.texts, di.group.yieldState]).toEqual([['first', 'by Ben'], 'possible']);
+  await club.outcome(di.group.yieldSide());
+  await di.sees('by Cy');
+});
+
 test('M27 the visit of a personal link joins the others when its rejected side has left', async () => {
   const scene = await gather();
   const { link } = await scene.di.createLink();
