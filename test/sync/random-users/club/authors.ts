@@ -30,6 +30,9 @@ export class Authors {
   /** The users that existed when each browser forgot its user. */
   readonly #earlierUsers = new Map<Browser, ReadonlySet<PersonId>>();
   readonly #browsers = new Map<HostId, Browser>();
+  /** The browsers whose last link was an invite. */
+  readonly #invited = new Set<Browser>();
+  readonly #firstDevices = new Map<PersonId, HostId | undefined>();
 
   constructor(journal: Journal<FaultKind>) {
     this.#journal = journal;
@@ -58,6 +61,11 @@ export class Authors {
 
   opensPersonalLink(browser: Browser): void {
     this.#earlierUsers.delete(browser);
+    this.#invited.delete(browser);
+  }
+
+  opensInvite(browser: Browser): void {
+    this.#invited.add(browser);
   }
 
   observe(tab: PageView, { group, sync, form }: OpenClub): void {
@@ -80,7 +88,11 @@ export class Authors {
 
   #addUser(user: PersonId, firstDevice: HostId | undefined): void {
     this.#names.set(user, `user ${this.#names.size + 1}`);
-    const browser = firstDevice && this.#browsers.get(firstDevice);
+    this.#firstDevices.set(user, firstDevice);
+    this.#returnAs(user, firstDevice && this.#browsers.get(firstDevice));
+  }
+
+  #returnAs(user: PersonId, browser: Browser | undefined): void {
     if (!browser?.shown) return;
     this.#journal.count('return by an invite');
     for (const written of this.#written.values()) {
@@ -92,7 +104,11 @@ export class Authors {
     const earlier = this.#earlierUsers.get(browser);
     if (earlier !== undefined) this.#journal.count('check: the visitor after forgetting');
     if (earlier?.has(id)) this.#journal.fail('not a new user after forgetting', `${name} is ${this.nameOf(id)}`);
-    if (browser.shown?.id !== id) this.#journal.tell(`${name} is ${this.nameOf(id)}`);
+    if (browser.shown?.id !== id) {
+      this.#journal.tell(`${name} is ${this.nameOf(id)}`);
+      // A new user gets the id of one whom a recovery has lost, if both have joined on the same device.
+      if (this.#invited.has(browser) && this.#firstDevices.get(id) === device) this.#returnAs(id, browser);
+    }
     this.#earlierUsers.delete(browser);
     this.#browsers.set(device, browser);
     browser.shown = { id, device };

@@ -200,6 +200,7 @@ export class Tab implements PageView {
     const { journal, links, authors } = this.#world;
     journal.tell(`${this.name} opens ${link === undefined ? 'the club' : links.nameOf(link)} on ${this.build} code`);
     if (link !== undefined && links.find(link) !== undefined) authors.opensPersonalLink(this.browser);
+    else if (link !== undefined) authors.opensInvite(this.browser);
     this.#isOpening = true;
     void this.run(async (library) => {
       this.club?.group.close();
